@@ -40,7 +40,7 @@ lint: ## Check formatting and lints only
 	! gofmt -l tests/testbed/gomod | grep .
 
 e2e: export TESTBED_REAL = 1
-e2e: testbed-real ## Run all tests on real nodes, also long ones. ONLY=failover selects some, UPDATE=1 writes docs/e2e.md
+e2e: testbed-real ## Run all tests on real nodes, also long ones. ONLY=failover,hang selects some, UPDATE=1 writes their log to docs/e2e.md
 	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }
 	[ -n "$(ONLY)" ] || $(CARGO) test --package testbed --test node
 	$(CARGO) test $(OPERATOR) --test e2e -- --include-ignored $(ONLY)

@@ -25,6 +25,8 @@ use crate::scenarios::upgrade::{earlier_build, output};
 pub const OPERATOR: &str = env!("CARGO_BIN_EXE_multigres-operator");
 pub const OPERATOR_NAMESPACE: &str = "multigres-system";
 pub const OPERATOR_IMAGE: &str = "localhost/multigres/multigres-operator:dev";
+/// Heading of the bench's start in the report.
+pub const TITLE: &str = "A node and the operator";
 
 pub struct Bench {
     // Fields are dropped in this order.
@@ -39,7 +41,7 @@ pub struct Bench {
 impl Bench {
     /// A node with the operator, installed from its own manifests.
     pub async fn start(report: Report) -> anyhow::Result<Self> {
-        report.begin("A node and the operator");
+        report.begin(TITLE);
         let began = Instant::now();
         let operator = earlier_build().unwrap_or_else(|| PathBuf::from(OPERATOR));
         let mut images = Image::cluster();

@@ -2,7 +2,7 @@
 //!
 //! The scenarios share a node and run in the given order. After a failure, the remaining ones still run.
 //! `report.rs` writes a report. No scenario depends on the speed of the machine. `make e2e` runs all of them, `make
-//! e2e ONLY=failover` those with this text in their names, and `make test` all except the long ones.
+//! e2e ONLY=failover,hang` those with one of these texts in their names, and `make test` all except the long ones.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::large_futures, reason = "there is one of each")]
@@ -16,6 +16,7 @@ mod episode;
 mod idle;
 mod journal;
 mod metrics;
+mod page;
 mod report;
 mod reviews;
 mod scenarios;
@@ -23,9 +24,9 @@ mod soak;
 mod tls;
 mod watch;
 
-use std::path::Path;
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::{env, fs, io};
 
 use anyhow::Context;
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
@@ -94,15 +95,17 @@ impl Runner {
         result
     }
 
-    /// Writes the report. Also updates the documentation if `UPDATE` is set and everything was run.
-    fn write(&self, everything: bool) -> std::io::Result<()> {
-        let is_upgrade = earlier_build().is_some();
-        let (document, title) = if is_upgrade { (UPGRADE, report::UPGRADE) } else { (RUN, report::RUN) };
-        self.report.write(Path::new(REPORT), title)?;
+    /// Writes the report. Also updates its sections in the documentation if `UPDATE` is set.
+    fn write(&self) -> io::Result<()> {
+        let (document, introduction) =
+            if earlier_build().is_some() { (UPGRADE, page::UPGRADE) } else { (RUN, page::RUN) };
+        let titles = || [bench::TITLE].into_iter().chain(SCENARIOS.iter().map(|scenario| scenario.title));
+        fs::write(REPORT, page::render(introduction, &self.report.sections(), titles()))?;
         eprintln!("\nreport: {REPORT}");
-        let is_complete = is_upgrade || (everything && !soak::is_wanted());
-        if is_complete && std::env::var_os("UPDATE").is_some() {
-            self.report.write(Path::new(document), title)?;
+        if env::var_os("UPDATE").is_some() && !soak::is_wanted() {
+            let mut sections = page::sections(&fs::read_to_string(document).unwrap_or_default());
+            sections.extend(self.report.sections());
+            fs::write(document, page::render(introduction, &sections, titles()))?;
         }
         Ok(())
     }
@@ -115,13 +118,15 @@ fn in_words(error: &anyhow::Error) -> Failed {
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();
     arguments.test_threads = Some(1);
+    let only = arguments.filter.take().unwrap_or_default();
     let runtime = Runtime::new().unwrap();
     let runner =
         Arc::new(Runner { runtime, report: Report::default(), shared: Mutex::new(SharedBench::NotStarted) });
     let is_due = |scenario: &&Scenario| {
         // An upgrade needs an earlier build, and has a report of its own.
         let is_upgrade = scenario.name.starts_with("upgrade::");
-        is_upgrade == earlier_build().is_some() && (scenario.soaks || !soak::is_wanted())
+        let is_selected = only.split(',').any(|text| scenario.name.contains(text));
+        is_selected && is_upgrade == earlier_build().is_some() && (scenario.soaks || !soak::is_wanted())
     };
     let trials = SCENARIOS.iter().filter(is_due).map(|scenario| {
         let runner = Arc::clone(&runner);
@@ -138,7 +143,7 @@ fn main() -> ExitCode {
     runner.runtime.block_on(async { drop(shared) });
     kept.unwrap();
     if ran {
-        runner.write(conclusion.num_ignored + conclusion.num_filtered_out == 0).unwrap();
+        runner.write().unwrap();
     }
     conclusion.exit_code()
 }

@@ -1,34 +1,12 @@
-//! Report of a run. Everything is printed to standard error at once, and written to a document at the end.
+//! Report of a run. Everything is printed to standard error at once, and written to a page at the end.
 
-use std::fmt::Write as _;
-use std::path::Path;
+use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Introduction of the report of all scenarios.
-pub const RUN: &str = "\
-# A run on a real node
+use k8s_openapi::jiff::Timestamp;
 
-This page is the log of a run of the end-to-end tests (`tests/e2e/`) on a real kubelet with real PostgreSQL. `make e2e
-UPDATE=1` writes it.
-";
-
-/// Introduction of the log of an upgrade.
-pub const UPGRADE: &str = "\
-# An upgrade of the operator
-
-`make upgrade FROM=COMMIT` writes this page. The operator of an earlier commit runs a cluster on a real kubelet with real
-PostgreSQL. It is upgraded to this version and downgraded again, while users change clusters. No review may fail, and no pod
-of the cluster may restart.
-";
-
-const PREAMBLE: &str = "
-The tests check that no acknowledged write is lost, that the operator never disrupts more than one instance at a time,
-and that the status is correct. They do not check times, which depend on the machine and its other work.
-
-During all scenarios, a client inserts one number after another through the gateway's Service. It has short timeouts, and
-opens a new session after each error. \"Without writes\" is the longest time between two acknowledged writes.
-";
+use crate::page::{OUTCOMES, Sections};
 
 /// A shared handle to the report of a run.
 #[derive(Clone, Default)]
@@ -37,8 +15,6 @@ pub struct Report(Arc<Mutex<Contents>>);
 #[derive(Default)]
 struct Contents {
     sections: Vec<Section>,
-    times: Vec<(String, Duration)>,
-    outcomes: Vec<(String, Outcome)>,
     status_errors: Vec<String>,
 }
 
@@ -46,6 +22,7 @@ struct Section {
     title: String,
     began: Instant,
     transcript: Vec<String>,
+    outcomes: Vec<(String, Outcome)>,
     failure: Option<String>,
 }
 
@@ -64,9 +41,13 @@ pub struct Outcome {
 impl Report {
     pub fn begin(&self, title: &str) {
         eprintln!("\n── {title}");
-        let section =
-            Section { title: title.to_owned(), began: Instant::now(), transcript: Vec::new(), failure: None };
-        self.lock().sections.push(section);
+        self.lock().sections.push(Section {
+            title: title.to_owned(),
+            began: Instant::now(),
+            transcript: Vec::new(),
+            outcomes: Vec::new(),
+            failure: None,
+        });
     }
 
     /// Adds an observation with the current time.
@@ -90,7 +71,6 @@ impl Report {
 
     pub fn time(&self, what: &str, took: Duration) {
         self.note(&format!("{what}: {}", seconds(took)));
-        self.lock().times.push((what.to_owned(), took));
     }
 
     pub fn outcome(&self, of: &str, outcome: Outcome) {
@@ -102,7 +82,9 @@ impl Report {
             outcome.disrupted,
             outcome.lost.len()
         ));
-        self.lock().outcomes.push((of.to_owned(), outcome));
+        if let Some(section) = self.lock().sections.last_mut() {
+            section.outcomes.push((of.to_owned(), outcome));
+        }
     }
 
     /// Adds an incorrect statement of the status.
@@ -124,12 +106,13 @@ impl Report {
         }
     }
 
-    /// Writes the document with this introduction.
-    pub fn write(&self, file: &Path, title: &str) -> std::io::Result<()> {
-        if let Some(directory) = file.parent() {
-            std::fs::create_dir_all(directory)?;
+    /// The sections of the page. That of a retried scenario contains both attempts.
+    pub fn sections(&self) -> Sections {
+        let mut sections = Sections::new();
+        for section in &self.lock().sections {
+            sections.entry(section.title.clone()).or_default().push_str(&section.to_string());
         }
-        std::fs::write(file, self.lock().document(title))
+        sections
     }
 
     fn lock(&self) -> MutexGuard<'_, Contents> {
@@ -144,48 +127,32 @@ impl Contents {
             section.transcript.push(line);
         }
     }
+}
 
-    fn document(&self, title: &str) -> String {
-        let mut text = format!("{title}{PREAMBLE}");
-        // Writing to a string does not fail.
-        let _ = self.summary(&mut text);
-        for section in &self.sections {
-            let _ = section.write(&mut text);
+impl fmt::Display for Section {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let today = Timestamp::now().strftime("%F");
+        match &self.failure {
+            None => writeln!(f, "\nPassed on {today}.\n")?,
+            Some(failure) => writeln!(f, "\n**Failed** on {today}: {failure}\n")?,
         }
-        text
-    }
-
-    fn summary(&self, text: &mut String) -> std::fmt::Result {
-        let lost: usize = self.outcomes.iter().map(|(_, outcome)| outcome.lost.len()).sum();
-        let writes: i64 = self.outcomes.iter().map(|(_, outcome)| outcome.writes).sum();
-        let failed = self.sections.iter().filter(|section| section.failure.is_some()).count();
-        writeln!(text, "\n**{lost} of {writes} acknowledged writes were lost.**")?;
-        writeln!(text, "{} scenarios passed, {failed} failed.\n", self.sections.len() - failed)?;
-        writeln!(text, "| | took |\n|---|---|")?;
-        for (what, took) in &self.times {
-            writeln!(text, "| {what} | {} |", seconds(*took))?;
+        if !self.outcomes.is_empty() {
+            write!(f, "{OUTCOMES}")?;
+            for (what, outcome) in &self.outcomes {
+                writeln!(f, "| {what} | {outcome} |")?;
+            }
+            writeln!(f)?;
         }
-        writeln!(
-            text,
-            "\n| | without writes | failed attempts | writes | disrupted at once | all as before |"
-        )?;
-        writeln!(text, "|---|---|---|---|---|---|")?;
-        for (what, outcome) in &self.outcomes {
-            let Outcome { writes, failed, longest, disrupted, whole, .. } = outcome;
-            let (longest, whole) = (seconds(*longest), seconds(*whole));
-            writeln!(text, "| {what} | {longest} | {failed} | {writes} | {disrupted} | {whole} |")?;
-        }
-        Ok(())
+        writeln!(f, "```\n{}\n```", self.transcript.join("\n"))
     }
 }
 
-impl Section {
-    fn write(&self, text: &mut String) -> std::fmt::Result {
-        writeln!(text, "\n## {}\n", self.title)?;
-        if let Some(failure) = &self.failure {
-            writeln!(text, "**Failed:** {failure}\n")?;
-        }
-        writeln!(text, "```\n{}\n```", self.transcript.join("\n"))
+/// The cells of a line in a table of [`OUTCOMES`].
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { writes, failed, disrupted, .. } = self;
+        let (lost, longest, whole) = (self.lost.len(), seconds(self.longest), seconds(self.whole));
+        write!(f, "{writes} | {lost} | {failed} | {longest} | {disrupted} | {whole}")
     }
 }
 
