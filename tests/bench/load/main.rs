@@ -7,6 +7,7 @@
 #![allow(clippy::cast_precision_loss, reason = "what is measured is far less precise")]
 
 mod client;
+mod compare;
 #[path = "../listening.rs"]
 mod listening;
 mod plan;
@@ -16,6 +17,8 @@ mod served;
 mod table;
 #[path = "../usage.rs"]
 mod usage;
+
+use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
 
@@ -32,6 +35,9 @@ struct Args {
     /// Number of runs of each measurement; the table contains medians
     #[arg(long, default_value_t = 5)]
     runs: usize,
+    /// Another build of this benchmark, which is measured alternately with this one
+    #[arg(long, value_name = "BINARY")]
+    compare: Option<PathBuf>,
     /// Measure only subjects whose name contains this
     #[arg(default_value = "")]
     only: String,
@@ -48,6 +54,10 @@ fn main() -> anyhow::Result<()> {
     let args = Args::parse();
     if let Some(Command::Serve) = args.command {
         return served::serve();
+    }
+    if let Some(other) = &args.compare {
+        println!("{}", compare::in_turns(other, args.runs, &args.only)?);
+        return Ok(());
     }
     let plan = if args.bench { Plan::measure(args.runs) } else { Plan::TRY };
     let measurements = plan.carry_out(&args.only)?;

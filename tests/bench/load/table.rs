@@ -35,7 +35,7 @@ pub fn markdown(measurements: &[Measurement]) -> String {
     table
 }
 
-fn median(mut values: Vec<f64>) -> f64 {
+pub fn median(mut values: Vec<f64>) -> f64 {
     values.sort_by(f64::total_cmp);
     values[values.len() / 2]
 }
