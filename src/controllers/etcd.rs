@@ -236,7 +236,9 @@ fn out_of_space(server: &TopoServer) -> Trouble {
 
 fn quorum_lost(server: &TopoServer, seen: &EtcdObservation) -> Option<Trouble> {
     let members = usize::try_from(server.spec.replicas).unwrap_or_default();
-    let serve = usize::try_from(seen.ready).unwrap_or_default();
+    // The pods count too, because their StatefulSet is missing for a moment when volumes grow.
+    let ready_pods = seen.pods.iter().filter(|pod| pod.state == PodState::Ready).count();
+    let serve = usize::try_from(seen.ready).unwrap_or_default().max(ready_pods);
     // A single member restarts on an empty volume without help.
     if !seen.formed || serve >= quorum(members) || members == 1 {
         return None;
@@ -409,6 +411,12 @@ mod tests {
         assert_eq!(lost([Empty, Empty, Empty]), None);
         let never = EtcdObservation { formed: false, ..seen([Down, Down, Down]) };
         assert_eq!(quorum_lost(&server(2), &never), None);
+    }
+
+    #[test]
+    fn ready_pods_keep_the_quorum_without_their_stateful_set() {
+        let orphaned = EtcdObservation { ready: 0, ..seen([PodState::Ready; 3]) };
+        assert_eq!(quorum_lost(&server(2), &orphaned), None);
     }
 
     #[test]
