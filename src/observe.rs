@@ -32,8 +32,8 @@ pub use instance::Instance;
 pub use job::JobRun;
 pub use placement::PodPlacement;
 pub use projection::{Observed, Owner, Workload, content};
-pub(crate) use watch::WATCH_SECONDS;
 pub use watch::{AnyObject, LAST_APPLIED, Scope, observe_objects, observe_optional, observe_resources};
+pub(crate) use watch::{WATCH_SECONDS, watch_backoff};
 
 /// Identifies an object.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use super::configurations::{Own, bundles};
 use crate::api_error;
-use crate::observe::WATCH_SECONDS;
+use crate::observe::{WATCH_SECONDS, watch_backoff};
 
 /// A webhook configuration of either kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,7 +142,7 @@ where
 {
     let config = watcher::Config::default().fields(&format!("metadata.name={name}")).timeout(WATCH_SECONDS);
     let mut listed = None;
-    let found = watch(api, config).default_backoff().filter_map(move |event| {
+    let found = watch(api, config).backoff(watch_backoff()).filter_map(move |event| {
         let observed = match event {
             Ok(Event::Init) => {
                 listed = None;

@@ -15,7 +15,7 @@ use parking_lot::RwLock;
 use serde::de::DeserializeOwned;
 use tokio_util::sync::CancellationToken;
 
-use super::watch::WATCH_SECONDS;
+use super::watch::{WATCH_SECONDS, watch_backoff};
 use crate::api_error;
 
 /// Annotation of the default StorageClass.
@@ -73,7 +73,7 @@ impl<P> ClassesOf<P> {
         K: kube::Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned + Send + 'static,
     {
         let config = watcher::Config::default().timeout(WATCH_SECONDS);
-        let mut events = watcher(Api::<K>::all(client), config).default_backoff().boxed();
+        let mut events = watcher(Api::<K>::all(client), config).backoff(watch_backoff()).boxed();
         let mut listed = BTreeMap::new();
         while let Some(event) = events.next().await {
             match event {

@@ -7,13 +7,15 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backon::ExponentialBuilder;
 use futures::channel::mpsc::UnboundedSender;
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt};
 use kube::api::{Api, ApiResource, DynamicObject};
 use kube::core::{DynamicResourceScope, PartialObjectMeta};
 use kube::runtime::reflector::{self, Store};
-use kube::runtime::watcher::{self, Event};
+use kube::runtime::utils::{Backoff, ResetTimerBackoff};
+use kube::runtime::watcher::{self, Event, ExponentialBackoff};
 use kube::runtime::{WatchStreamExt, watcher as watch};
 use kube::{Client, Resource, ResourceExt};
 use serde::Serialize;
@@ -25,6 +27,18 @@ use crate::api_error;
 
 /// Annotation in which `kubectl apply` and Argo CD store the manifest that they have applied last.
 pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+
+/// Pauses of a failing watch. They double up to five seconds, and jitter adds at most as much again. kube's default
+/// reaches a minute, for which the caches would stay outdated after an outage.
+pub(crate) fn watch_backoff() -> impl Backoff {
+    let pauses = ExponentialBuilder::new()
+        .with_min_delay(Duration::from_millis(800))
+        .with_max_delay(Duration::from_secs(5))
+        .with_jitter()
+        .without_max_times();
+    // The pauses start short again after two minutes without a failure.
+    ResetTimerBackoff::new(ExponentialBackoff::from(pauses), Duration::from_mins(2))
+}
 
 /// Namespaces that are watched.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -203,7 +217,7 @@ fn recorded<K: AnyObject, T: Send + 'static>(
     mut keep: impl FnMut(Event<K>) -> Option<T> + Send + 'static,
 ) -> impl Stream<Item = watcher::Result<T>> + Send + 'static {
     let mut notes = Notes { kind: kind.clone(), objects, listed: HashSet::new() };
-    let events = watch(api, config.timeout(WATCH_SECONDS).page_size(PAGE)).default_backoff();
+    let events = watch(api, config.timeout(WATCH_SECONDS).page_size(PAGE)).backoff(watch_backoff());
     events.filter_map(move |event| {
         let event = event.inspect_err(|error| log_failure(&kind, error));
         let to_send: Vec<Change> = event.iter().flat_map(|event| notes.record(event)).collect();
@@ -304,6 +318,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_failing_watch_is_retried_within_ten_seconds() {
+        let pauses: Vec<Duration> = watch_backoff().take(100).collect();
+        assert_eq!(pauses.len(), 100);
+        assert!(pauses.iter().all(|pause| *pause <= Duration::from_secs(10)), "{pauses:?}");
+    }
     use crate::build::{POD_MONITOR, pod_monitors};
 
     fn object(name: &str) -> DynamicObject {
