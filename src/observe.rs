@@ -39,11 +39,11 @@ pub(crate) use watch::{WATCH_SECONDS, watch_backoff};
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ObjectKey {
     /// Kind of the object. All kinds that the operator creates have different names.
-    pub kind: CompactString,
+    pub(crate) kind: CompactString,
     /// Namespace of the object.
-    pub namespace: CompactString,
+    pub(crate) namespace: CompactString,
     /// Name of the object.
-    pub name: CompactString,
+    pub(crate) name: CompactString,
 }
 
 impl ObjectKey {

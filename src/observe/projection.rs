@@ -26,7 +26,7 @@ pub struct Observed {
     /// Its controller.
     pub owner: Option<Arc<Owner>>,
     /// Labels with the operator's prefix.
-    pub labels: Arc<LiteMap<CompactString, CompactString>>,
+    pub(crate) labels: Arc<LiteMap<CompactString, CompactString>>,
     /// Digest of everything except the status and the metadata that the API server maintains.
     pub content: u64,
     /// True if it is being deleted.
@@ -49,11 +49,11 @@ pub struct Observed {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owner {
     /// Kind of the owner.
-    pub kind: CompactString,
+    pub(crate) kind: CompactString,
     /// Name of the owner.
-    pub name: CompactString,
+    pub(crate) name: CompactString,
     /// UID of the owner. Another object with the same name has another UID.
-    pub uid: CompactString,
+    pub(crate) uid: CompactString,
 }
 
 /// The pods of a Deployment or StatefulSet, according to its status.
