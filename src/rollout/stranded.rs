@@ -112,7 +112,8 @@ impl StrandedShard<'_> {
         let streaming = standbys.iter().filter(|(_, member)| member.streaming);
         let cells = streaming.clone().map(|(_, member)| member.id.cell.as_str());
         let cells: BTreeSet<&str> = cells.chain(self.roles.primary_cell()).collect();
-        streaming.count() > 0 && self.durability.is_met_in(cells.len())
+        // The primary has a copy too.
+        self.durability.is_met_by(streaming.count() + 1, cells.len())
     }
 }
 
