@@ -24,7 +24,6 @@ use super::memories::{
     BringUps, Certificates, CredentialSecrets, Drills, EndedPods, InitializedShards, Logins,
     PendingDeletions, ReportedReasons, UserSecrets,
 };
-use super::objects::is_new_child;
 use super::password::Passwords;
 use super::proven_roles::ProvenRoles;
 use super::renewal::memory::ReadSecrets;
@@ -195,10 +194,12 @@ impl Context {
         let uid = object.uid_str();
         let (before, status) = (before.map_or(Value::Null, printable), printable(status));
         if before == status && self.statuses.last_is(uid, &status) {
+            self.statuses.record_current(uid);
             return Ok(None);
         }
-        let delay = self.statuses.delay(uid, &before, &status);
-        if let Some(wait) = delay.or_else(|| self.start_delay(object, &before, &status)) {
+        let can_wait =
+            self.statuses.can_wait(uid, &before, &status) || self.is_first_of_start(object, &before, &status);
+        if can_wait && let Some(wait) = self.statuses.delay(uid) {
             return Ok(Some(wait));
         }
         let (name, namespace) = (object.name_any(), object.namespace_str());
@@ -222,16 +223,11 @@ impl Context {
         }
     }
 
-    /// Time by which the first status of a new child is still delayed while its pods are starting. Often they are
-    /// ready in time, and a single write is enough. Until then, the status of the cluster shows that the pods are
-    /// starting.
-    fn start_delay<K: Resource>(&self, child: &K, before: &Value, status: &Value) -> Option<Duration> {
+    /// True for the first status of a new child whose pods are starting. It can wait, because the status of the
+    /// cluster says the same. Often the pods are ready in time, and a single write is enough.
+    fn is_first_of_start<K: Resource>(&self, child: &K, before: &Value, status: &Value) -> bool {
         // The API server creates objects with a status without conditions.
-        let is_first = before["conditions"].is_null() && is_new_child(child, self);
-        let created = child.creation_timestamp().filter(|_| is_first && is_starting(status))?;
-        // Negative if the clock of this process is behind. Then the status does not wait.
-        let age = Duration::try_from(self.clock.now().0.duration_since(created.0)).ok()?;
-        Statuses::MAX_DELAY.checked_sub(age).filter(|left| !left.is_zero())
+        before["conditions"].is_null() && self.statuses.is_new_child(child) && is_starting(status)
     }
 
     /// Schedules the next reconciliation: a retry after problems, which are counted, and the next poll otherwise.

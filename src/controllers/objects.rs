@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::ApiResource;
-use kube::{Resource, ResourceExt};
+use kube::Resource;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Component};
 
@@ -77,7 +77,8 @@ where
             }
         }
     }
-    if created > 0 && !(created == total && is_new_child(owner, cx)) {
+    // The Event of a cluster already announces its new children.
+    if created > 0 && !(created == total && cx.statuses.is_new_child(owner)) {
         let (about, note) = (owner.object_ref(&()), format!("Created {created} of {total} objects"));
         if created == total {
             cx.events.once(&about, EventReason::Created, note).await;
@@ -96,13 +97,6 @@ async fn grow_or_report(immutable: &[String], manifest: &Manifest, cx: &Context,
         Ok(false) => result.immutable.extend(immutable.iter().map(|field| format!("{key}: {field}"))),
         Err(trouble) => result.add_failure(&key, trouble),
     }
-}
-
-/// True for a child whose status this process has not written yet. The Event of its cluster already announces the
-/// child, so the creation of its objects needs none.
-pub fn is_new_child<K: Resource>(owner: &K, cx: &Context) -> bool {
-    let is_child = owner.owner_references().iter().any(|reference| reference.controller == Some(true));
-    is_child && cx.statuses.age(owner.uid_str()).is_none()
 }
 
 /// The annotation that `kubectl rollout restart` sets, as it appears in a JSON pointer.

@@ -1,8 +1,10 @@
-//! The statuses that this process has written, so that it writes only changes.
+//! Decides when a status is written: never twice, and without news only after a delay.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
+use kube::{Resource, ResourceExt};
+use multigres_crds::kind::StoredObject;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -10,42 +12,70 @@ use tokio::time::Instant;
 use crate::memory::{Memories, PerObject};
 use crate::status::is_news;
 
-/// Digest and time of the last status that was written, by object.
-pub struct Statuses(PerObject<(u64, Instant)>);
+/// The statuses that this process has written, and those that are delayed, by object.
+pub struct Statuses {
+    /// Digest of the last status that was written.
+    written: PerObject<u64>,
+    /// Time at which a change was first delayed.
+    delayed: PerObject<Instant>,
+}
 
 impl Statuses {
-    /// Longest time for which a status without news waits.
-    pub const MAX_DELAY: Duration = Duration::from_secs(10);
+    /// Limits of the time for which a status without news is delayed.
+    const MIN_DELAY: Duration = Duration::from_secs(10);
+    const MAX_DELAY: Duration = Duration::from_mins(2);
+    /// Between the limits, the delay grows by this much with each delayed status. So the API server gets about two
+    /// statuses without news per second, however many clusters start at once.
+    const DELAY_PER_STATUS: Duration = Duration::from_millis(500);
 
     /// Creates an empty memory.
     pub fn new(memories: &Memories) -> Self {
-        Self(PerObject::new(memories, "statuses"))
+        Self {
+            written: PerObject::new(memories, "statuses"),
+            delayed: PerObject::new(memories, "delayed statuses"),
+        }
     }
 
     /// True if this is the status that was written last, or if none was written.
     pub fn last_is(&self, uid: &str, status: &Value) -> bool {
-        self.0.get(uid).is_none_or(|(last, _)| last == digest(status))
+        self.written.get(uid).is_none_or(|last| last == digest(status))
     }
 
-    /// Time since this process last wrote the status.
-    pub fn age(&self, uid: &str) -> Option<Duration> {
-        self.0.get(uid).map(|(_, written)| written.elapsed())
+    /// True for a child whose status this process has not written yet.
+    pub fn is_new_child<K: Resource>(&self, object: &K) -> bool {
+        let is_child = object.owner_references().iter().any(|owner| owner.controller == Some(true));
+        is_child && !self.written.contains(object.uid_str())
     }
 
-    /// Time for which a status can still wait. None if it has news compared with the cached one (`before`), or if
-    /// the cache lacks the last write, so that they cannot be compared.
-    pub fn delay(&self, uid: &str, before: &Value, now: &Value) -> Option<Duration> {
-        let (last, written) = self.0.get(uid)?;
-        let left = Self::MAX_DELAY.checked_sub(written.elapsed()).filter(|left| !left.is_zero())?;
+    /// True if a status has no news compared with the cached one (`before`). False if the cache lacks the last
+    /// write, so that they cannot be compared.
+    pub fn can_wait(&self, uid: &str, before: &Value, now: &Value) -> bool {
         // If this status was already written, the cache most likely only lacks that write. If somebody has changed
         // the status, it is corrected later.
-        let is_written = last == digest(now);
-        (is_written || last == digest(before) && !is_news(before, now)).then_some(left)
+        let has_no_news = |last| last == digest(now) || last == digest(before) && !is_news(before, now);
+        self.written.get(uid).is_some_and(has_no_news)
+    }
+
+    /// Delays the status of an object. Returns the time until the next attempt, or None if the delay is over.
+    pub fn delay(&self, uid: &str) -> Option<Duration> {
+        let mut delayed = self.delayed.lock();
+        let since = *delayed.entry(uid.to_owned()).or_insert_with(Instant::now);
+        let count = u32::try_from(delayed.len()).unwrap_or(u32::MAX);
+        let delay = Self::DELAY_PER_STATUS.saturating_mul(count).clamp(Self::MIN_DELAY, Self::MAX_DELAY);
+        let left = delay.saturating_sub(since.elapsed());
+        // The delay may be shorter by the next attempt.
+        (!left.is_zero()).then(|| left.min(Self::MIN_DELAY))
+    }
+
+    /// Records that the stored status is up to date.
+    pub fn record_current(&self, uid: &str) {
+        self.delayed.remove(uid);
     }
 
     /// Records a status that was written.
     pub fn record_written(&self, uid: &str, status: &Value) {
-        self.0.insert(uid, (digest(status), Instant::now()));
+        self.written.insert(uid, digest(status));
+        self.record_current(uid);
     }
 }
 
@@ -149,7 +179,31 @@ mod tests {
             if let Some(last) = last {
                 statuses.record_written("a", last);
             }
-            assert_eq!(statuses.delay("a", before, &now).is_some(), waits, "{what}");
+            assert_eq!(statuses.can_wait("a", before, &now), waits, "{what}");
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_delay_grows_with_the_number_of_delayed statuses() {
+        for (count, seconds) in [(1, 10), (20, 10), (100, 50), (1000, 120)] {
+            let (statuses, began) = (Statuses::new(&Memories::default()), Instant::now());
+            for uid in 0..count {
+                statuses.delay(&uid.to_string());
+            }
+            while let Some(left) = statuses.delay("0") {
+                tokio::time::advance(left).await;
+            }
+            assert_eq!(began.elapsed().as_secs(), seconds, "{count}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn each_change_has_its_own_delay() {
+        let statuses = Statuses::new(&Memories::default());
+        statuses.delay("a");
+        tokio::time::advance(Statuses::MIN_DELAY).await;
+        assert_eq!(statuses.delay("a"), None);
+        statuses.record_written("a", &json!("written"));
+        assert_eq!(statuses.delay("a"), Some(Statuses::MIN_DELAY));
     }
 }

@@ -59,8 +59,7 @@ async fn few_statuses_are_written_for_a_new_cluster() {
     let audit = Installation::shared().await.control_plane.audit_log();
     let (marker, began) = (audit.marker().unwrap(), Instant::now());
     let namespace = small("statuses").await;
-    // Times in objects are whole seconds, so a period of ten seconds may end one second early.
-    let periods = usize::try_from((began.elapsed().as_secs() + 1) / 10).unwrap();
+    let periods = usize::try_from(began.elapsed().as_secs() / 10).unwrap();
     let mut requests = audit.since(marker).unwrap();
     requests.retain(|entry| entry.namespace == namespace.name && entry.user == OPERATOR);
     // No member of etcd can have lost its volume yet.

@@ -40,8 +40,8 @@ kubectl describe multigrescluster NAME                     # conditions, childre
 
 `Unknown` means that the operator cannot observe the fact, because the component that knows it does not answer.
 
-A condition changes at once. Numbers of ready pods, and messages about what is still missing, may be ten seconds old.
-While the pods of a new child are starting, its first status waits for up to ten seconds.
+A condition changes at once. Numbers of ready pods, and messages about what is still missing, may be ten seconds old,
+and up to two minutes while hundreds of clusters start. The first status of a new child waits as long for its pods.
 
 `servingWrites` of a database is `True` only if a primary takes writes and a standby of its quorum acknowledges them. It
 describes the shard. Clients may have to wait longer: a gateway that has lost a pooler for long retries after pauses
