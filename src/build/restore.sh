@@ -43,9 +43,9 @@ refuse() {
     exit "$REFUSED"
 }
 
-# The last error that a program told of in a file.
+# Prints the last error in a log. Logins that PostgreSQL refuses during its recovery do not count.
 last_error() {
-    sed -n '/^ /d; s/\(ERROR\|FATAL\|PANIC\|error\): *\(\[[0-9]*\]: *\)\{0,1\}/\n/; s/.*\n//p' "$1" | tail -n 1
+    sed -n '/^ /d; /FATAL: *the database system is /d; s/\(ERROR\|FATAL\|PANIC\|error\): *\(\[[0-9]*\]: *\)\{0,1\}/\n/; s/.*\n//p' "$1" | tail -n 1
 }
 
 # Leaves the last words.
