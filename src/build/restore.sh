@@ -317,7 +317,6 @@ backup() {
     if grep -q 'backup: .*status: \(invalid\|manifest missing\)' "$STATE/verify"; then
         # Another pod begins with the repository.
         touch "$STATE/damaged"
-        rm "$STATE/clear.done"
         fail 'the backup that was made is damaged'
     fi
     [ "$(count true)" = 1 ] || fail 'the backup is not complete'
@@ -335,6 +334,8 @@ data)
     stop
     ;;
 backup)
+    # Every pod repeats this step, because the previous one may have left a partial repository.
+    rm -f "$STATE/clear.done"
     take 'prepare the repository' clear
     start -c archive_mode=on -c "'archive_command=pgbackrest archive-push %p'"
     take 'make the first backup' backup

@@ -98,6 +98,12 @@ fn a_repository_is_deleted_only_if_it_contains_no_backup() {
     }
 }
 
+#[test]
+fn a_partial_repository_of_an_interrupted_pod_is_deleted() {
+    let ended = backup(&[("info", "status: error (missing stanza data)"), ("data/restore/clear.done", "")]);
+    assert!(ended.asked.contains("stanza-delete"), "{}", ended.asked);
+}
+
 /// Damaged WAL is recognized by the messages of PostgreSQL, and a check of all indexes takes long.
 #[test]
 fn the_restore_overrides_parameters_that_would_interfere() {
