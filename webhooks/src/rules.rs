@@ -170,6 +170,7 @@ pub const WARNINGS: &[Rule] = &[
     resources::W20,
     schedules::B06,
     schedules::B08,
+    schedules::B09,
     ignored_settings::W04,
     renames::W12,
     workload_revision::W18,

@@ -54,6 +54,15 @@ pub const CREATED: &[Warned] = &[
         |c| c["spec"]["backup"] = full_backups("0 2 * * *"),
     ),
     (
+        "B09",
+        |c| {
+            c["spec"]["workloadRevision"] = json!(2);
+            c["spec"]["backup"] = json!({"retention": {"full": 14}});
+        },
+        "only 7 full backups and 1 differential one are kept; set workloadRevision to 3 or more",
+        |c| c["spec"]["backup"] = json!({"retention": {"full": 14}}),
+    ),
+    (
         "W21",
         |c| {
             let source = json!({"repository": {"claim": {"name": "former"}}, "cluster": "former"});
