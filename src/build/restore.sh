@@ -1,14 +1,14 @@
-# Restores a shard from the backup of another one. $1 is the part that this container does:
+# Restores a shard from the backup of another one. $1 selects the task of this container:
 #
-# data    makes the backup and the log of the source the data of the new shard. This container has the repository of the
-#         source, read-only, and no other.
-# backup  makes the first backup of the new shard. Its poolers look for that one, and begin with it. This container has
-#         the repository of the new shard, and no other.
-# drill   restores the newest backup with all log, and reads all of it once.
+# data    turns the backup and the WAL of the source into the data of the new shard. This container has only the repository
+#         of the source, read-only.
+# backup  takes the first backup of the new shard, from which its poolers start. This container has only the repository of
+#         the new shard.
+# drill   restores the newest backup with all WAL, and reads all data once.
 #
-# What follows goes to `pgbackrest restore`. A step that was done leaves a mark on the volume, so that another pod goes on
-# where the last one ended. The container's last words tell the result, or the step that failed and why. The exit code is
-# 75, as that of pgBackRest for a backup that does not exist, where another attempt would end in the same way.
+# Further arguments are passed to `pgbackrest restore`. Each finished step leaves a mark on the volume, so that the next pod
+# resumes after it. The termination message has the result, or the failed step and the reason. The exit code is 75 if another
+# attempt would fail in the same way; pgBackRest uses this code for a backup that does not exist.
 set -eu
 
 STATE=/data/restore
@@ -18,13 +18,13 @@ SERVER_LOG=$STATE/postgresql.log
 LAST_WORDS=${LAST_WORDS:-/dev/termination-log}
 REFUSED=75
 
-# The environment has the settings of the repository. The script that fetches log from an archive names a file.
+# The environment has the settings of the repository. But the script that fetches WAL needs a configuration file.
 export PGBACKREST_CONFIG=/data/pgbackrest/pgbackrest.conf PGBACKREST_STANZA=multigres PGBACKREST_PROCESS_MAX=4
 export PGBACKREST_PG1_PATH="$PGDATA" PGBACKREST_PG1_SOCKET_PATH="$SOCKETS"
 export PGBACKREST_LOCK_PATH="$STATE/lock" PGBACKREST_SPOOL_PATH="$STATE/spool" PGBACKREST_LOG_PATH="$STATE"
 export PGBACKREST_LOG_LEVEL_FILE=info PGBACKREST_LOG_LEVEL_CONSOLE=info
 export PGBACKREST_COMPRESS_TYPE=zst PGBACKREST_START_FAST=y PGBACKREST_EXPIRE_AUTO=n
-# Of a container that has ended. Other processes have its numbers now.
+# An earlier container may have left these locks, and other processes may have its process ids now.
 rm -f "$PGDATA/postmaster.pid"
 mkdir -p "$STATE" "$SOCKETS" /data/pgbackrest
 : >"$PGBACKREST_CONFIG"
@@ -48,11 +48,11 @@ last_error() {
     sed -n '/^ /d; /FATAL: *the database system is /d; s/\(ERROR\|FATAL\|PANIC\|error\): *\(\[[0-9]*\]: *\)\{0,1\}/\n/; s/.*\n//p' "$1" | tail -n 1
 }
 
-# Leaves the last words.
+# Writes the termination message.
 finish() {
     code=$?
     [ "$code" = 0 ] || [ ! -f "$SERVER_LOG" ] || tail -n 30 "$SERVER_LOG"
-    # The recorder ends when nobody writes any more. Only then is everything in its file.
+    # The recorder's file is complete only after its pipe is closed.
     exec >/dev/null 2>&1
     wait "$recorder" || true
     if [ "$code" = 0 ]; then
@@ -61,7 +61,7 @@ finish() {
         echo "$step: $(cat "$STATE/why")" >"$LAST_WORDS"
     else
         why=$(last_error "$STATE/output")
-        # pgBackRest takes a repository that it cannot read for an empty one, and warns of the cause.
+        # pgBackRest treats an unreadable repository as empty, and logs the cause as a warning.
         cause=$(sed -n 's/^ *[A-Za-z]*Error: //p' "$STATE/output" | tail -n 1)
         [ -z "$cause" ] || code=1
         echo "$step: ${why:-ended with code $code}${cause:+ ($cause)}" >"$LAST_WORDS"
@@ -87,7 +87,7 @@ recorder=$!
 exec >"$STATE/pipe" 2>&1
 trap finish EXIT
 
-# Takes the step $1, unless it was taken before: the function $2, with the rest.
+# Runs the step named $1 unless it is marked as done. $2 is its function, which gets the remaining arguments.
 take() {
     step=$1
     mark=$STATE/$2.done
@@ -105,16 +105,16 @@ take() {
 sql() {
     database=$1
     shift
-    # Owners of the source may have functions of PostgreSQL's names in schema public, which the superuser would call.
+    # Users of the source may have shadowed built-in functions in schema public. The superuser must not call them.
     PGOPTIONS='-c search_path=pg_catalog' psql --no-psqlrc --quiet --tuples-only --no-align --set=ON_ERROR_STOP=1 \
         --host="$SOCKETS" --username=postgres --dbname="$database" "$@"
 }
 
-# Starts PostgreSQL where nobody reaches it and it reaches nobody, with further options. False if it ends at once.
+# Starts PostgreSQL without network connections. The arguments are further options. Fails if PostgreSQL exits at once.
 start() {
     echo 'local all all trust' >"$STATE/pg_hba.conf"
     # A hot standby would need limits as high as those of the source. The parameters of the shard must neither hide errors,
-    # nor end a check, nor start jobs. One line: a shell reads it.
+    # nor end a check, nor start jobs. The options form one line, because a shell parses them.
     set -- "-c listen_addresses= -c port=5432 -c unix_socket_directories=$SOCKETS -c hba_file=$STATE/pg_hba.conf" \
         "-c ssl=off -c primary_conninfo= -c synchronous_standby_names= -c max_logical_replication_workers=0" \
         "-c autovacuum=off -c logging_collector=off -c log_destination=stderr -c log_statement=none" \
@@ -130,7 +130,7 @@ stop() {
     runs=
 }
 
-# True once recovery has ended; false if PostgreSQL has.
+# Waits until the recovery has finished. Fails if PostgreSQL exits first.
 is_recovered() {
     start -c archive_mode=off || return 1
     until [ "$(sql template1 --command='SELECT pg_is_in_recovery()' 2>/dev/null)" = f ]; do
@@ -139,8 +139,8 @@ is_recovered() {
     done
 }
 
-# Tells why WAL was not replayed although the repository has it. PostgreSQL takes whatever it cannot fetch, and whatever it
-# cannot read, for the end of the WAL. Only zeros are one: a timeline that was left ends with them.
+# Prints why WAL in the repository was not replayed. PostgreSQL treats WAL that it cannot fetch or read as the end of the WAL.
+# Only zeros are a real end: an abandoned timeline ends with them.
 unread() {
     if grep ' ERROR: \[' "$SERVER_LOG" >"$STATE/errors"; then
         echo "WAL cannot be fetched: $(last_error "$STATE/errors")"
@@ -148,7 +148,7 @@ unread() {
         grep -v 'got 0$\|magic number 0000 ' "$STATE/errors" | sed 's/.*LOG: */WAL is damaged: /' | grep .; then
         :
     elif [ -n "$runs" ] && [ "$*" = --type=default ]; then
-        # The history of the new timeline ends with the one before, and where that was left.
+        # The last line of the new timeline's history has the previous timeline and the position of the switch.
         for history in "$PGDATA"/pg_wal/*.history; do :; done
         tail -n 1 "$history" | (
             read -r timeline at _
@@ -160,14 +160,14 @@ unread() {
     fi
 }
 
-# Fetches a backup, or what an earlier pod has left to fetch, and replays the WAL. $ended tells why that failed.
+# Fetches a backup or its missing part, and replays the WAL. On failure, sets $ended to the reason.
 replay() {
     if [ "$(cat "$STATE/fetched" 2>/dev/null)" != "$*" ]; then
         rm -f "$STATE/fetched" "$SERVER_LOG"
-        # pgBackRest goes on with a directory that it recognizes, and with no other.
+        # pgBackRest resumes only in a directory that it recognizes.
         [ -f "$PGDATA/PG_VERSION" ] || [ -f "$PGDATA/backup.manifest" ] || rm -rf "$PGDATA"
         pgbackrest --delta "$@" restore
-        # The source goes on archiving. What is there now has to be replayed.
+        # The source continues to archive. The replay must reach at least the segment that is the newest now.
         pgbackrest --log-level-console=off info | sed -n 's|^ *wal archive min/max .*/||p' | tail -n 1 >"$STATE/newest"
         echo "$*" >"$STATE/fetched"
     fi
@@ -177,13 +177,13 @@ replay() {
     [ -z "$ended" ] || rm "$STATE/fetched"
 }
 
-# PostgreSQL's word for a target that there is no WAL of.
+# PostgreSQL's message if the WAL ends before the target.
 UNREACHED='recovery ended before configured recovery target was reached'
 
 recover() {
     case " $* " in
     *" --type=name "*)
-        # A restore point may be older than the newest backup, and no repository tells.
+        # A restore point may be older than the newest backup, and repositories do not list restore points.
         for set in $(pgbackrest --log-level-console=off info | sed -n 's/^ *[a-z]* backup: *//p' | tac); do
             replay --set="$set" "$@"
             [ "$ended" = "$UNREACHED" ] || break
@@ -201,7 +201,7 @@ recover() {
     echo "backup $set${until:+, WAL to $until}" >"$STATE/result"
 }
 
-# Gives the database its new name. There is always one that is called `postgres`, since programs connect to it.
+# Renames the database. A database named `postgres` must remain, because programs connect to it.
 rename() {
     sql template1 --set=from="$SOURCE_DATABASE" --set=to="$DATABASE" <<'SQL'
 SELECT 'ALTER DATABASE postgres RENAME TO postgres_of_source'
@@ -222,7 +222,7 @@ shard: oid bigint, tablegroup_oid bigint, shard_name text, key_range_start bytea
 tablegroup: oid bigint, name text, type text
 tablegroup_table: oid bigint, tablegroup_oid bigint, name text'
 
-# Makes Multigres forget who led and who followed in the source: its tables become what they are in a new shard.
+# Resets the consensus tables of Multigres to those of a new shard.
 forget() {
     tables=$(
         sql "$DATABASE" <<'SQL'
@@ -243,7 +243,7 @@ INSERT INTO multigres.current_rule VALUES
 SQL
 }
 
-# Takes off what was the source's: its password, its replication, and the subscriptions that it goes on reading.
+# Replaces the password of the source, removes its replication settings, and disables its subscriptions.
 adopt() {
     sql template1 <<'SQL'
 \set password `cat "$POSTGRES_PASSWORD_FILE"`
@@ -260,14 +260,14 @@ SQL
     rm -rf "$PGDATA/multigres"
 }
 
-# Looks for contradictions in tables and indexes, and reads all pages.
+# Checks tables and indexes for inconsistencies, and reads all pages.
 check() {
     pg_amcheck --all --install-missing --host="$SOCKETS" --username=postgres
     stop
     pg_checksums --check --pgdata="$PGDATA"
 }
 
-# Counts the backups of the repository that are this one and complete, or those that are not.
+# Counts the complete backups of this job if $1 is true, and all other backups if it is false.
 count() {
     sql template1 --set=job="$JOB_ID" --set=same="$1" <<'SQL'
 \set info `pgbackrest --output=json --log-level-console=off info`
@@ -277,15 +277,14 @@ WHERE (backup -> 'annotation' ->> 'job_id' IS NOT DISTINCT FROM :'job' AND backu
 SQL
 }
 
-# Removes what earlier pods have left: log without a backup, which is of another timeline and in the way of this one's, the
-# backup of a request that was changed since, or a damaged one. A repository that cannot be read may have others: only the
-# word that there are none counts.
+# Removes leftovers of earlier pods: WAL without a backup, which would conflict with the new timeline, the backup of an
+# outdated request, or a damaged backup. An unreadable repository is never removed, because it may contain other backups.
 clear() {
-    # An error of the repository is told here: the query above shows none.
+    # This command reports errors of the repository, which `count` hides.
     pgbackrest info >"$STATE/info"
     cat "$STATE/info"
     all=$(grep -c ' backup: ' "$STATE/info" || true)
-    # The name of a job is that of the shard, and then the request.
+    # A job id consists of the shard and the request.
     former=$(
         pgbackrest --output=json --log-level-console=off info | grep -o "\"job_id\":\"${JOB_ID%-*}[^\"]*\"" |
             grep -cvF "\"$JOB_ID\"" || true
@@ -299,7 +298,7 @@ clear() {
     fi
 }
 
-# Makes the first backup, unless such a pod has.
+# Takes the first backup, unless an earlier pod has taken it.
 backup() {
     [ "$(count false)" = 0 ] || refuse 'the repository of the new database has other backups already'
     if [ "$(count true)" = 0 ]; then
@@ -311,11 +310,11 @@ backup() {
         pgbackrest --type=full --annotation=table_group="$TABLE_GROUP" --annotation=shard="$SHARD" \
             --annotation=job_id="$JOB_ID" backup
     fi
-    # It ends well whatever it finds, and tells of what is wrong.
+    # `verify` always exits with 0, so its output decides.
     pgbackrest verify >"$STATE/verify"
     cat "$STATE/verify"
     if grep -q 'backup: .*status: \(invalid\|manifest missing\)' "$STATE/verify"; then
-        # Another pod begins with the repository.
+        # The next pod starts with an empty repository.
         touch "$STATE/damaged"
         fail 'the backup that was made is damaged'
     fi

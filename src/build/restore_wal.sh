@@ -1,34 +1,32 @@
 #!/bin/sh
 # PostgreSQL's restore_command: fetches the file $1 from the archive to $2.
 #
-# A primary that is replaced while it still runs archives log that nobody follows: what it wrote after the next timeline
-# had left its own. PostgreSQL looks for a segment on each timeline of its history, the newest first. As long as the
-# segment in which that one begins is not archived, it would take the former primary's for it, and be no copy of the new
-# primary any more. So a segment ends here where the next timeline begins, as the new primary's own copy of it does, and
-# PostgreSQL has the rest from the primary.
+# A primary that is replaced while it still runs archives WAL from after the start of the next timeline. PostgreSQL looks for a
+# segment on each timeline of its history, the newest first. Until the new primary has archived its first segment, PostgreSQL
+# would replay that of the former primary, and diverge from the new one. So this script cuts a segment where the next timeline
+# begins, and PostgreSQL streams the rest from the primary.
 #
-# An instance that has promised its shard not to follow an older term (the file PROMISE) is a member of the cohort. Its
-# copy counts, so only the primary it is told to follow may change it. The archive could lead it elsewhere: a history
-# makes PostgreSQL refuse to start where its own log goes beyond the fork, and segments that a former primary still
-# archives would put it ahead of the next one. A member takes
-# - no history, because streaming brings the histories of its primary's timeline, except when it is about to lead: it
-#   numbers its own timeline after the newest one that it knows, and two timelines of one number cannot be told apart;
+# An instance that has promised to ignore older terms (the file PROMISE) is a member of the cohort. It counts as a copy, so
+# only its primary may change its data. The archive could make it diverge: with a history file, PostgreSQL refuses to start if
+# its own WAL goes beyond the fork, and segments of a former primary would put it ahead of the next one. So a member gets
+# - no history file, because it streams them from its primary. The exception is its promotion: it numbers its new timeline
+#   after the newest one that it knows, and two timelines must not have the same number;
 # - no segment while no primary is configured.
-# An instance that is being restored from a backup takes everything until it is consistent.
+# An instance that is being restored from a backup gets all files until it is consistent.
 set -eu
 
-# The pooler's record of what it has promised, from PostgreSQL's directory, where this script is run.
+# The pooler's record of its promise. The path is relative to PostgreSQL's directory, in which this script runs.
 PROMISE=../consensus_term.json
 
 # Bytes of a segment.
 SIZE=16777216
 
-# A position in the log, in bytes, whose halves are hexadecimal.
+# Converts the two hexadecimal halves of a WAL position to bytes.
 position() {
     echo $((0x$1 * 4294967296 + 0x$2))
 }
 
-# Where the newest timeline that PostgreSQL has the history of left the timeline $1, if it did.
+# Prints the position at which the newest known timeline forked from timeline $1, if it did.
 left_at() {
     for history in pg_wal/????????.history; do :; done
     [ -f "$history" ] || return 0
@@ -37,7 +35,7 @@ left_at() {
     done <"$history"
 }
 
-# Whether the pooler has promised to ignore terms below a number.
+# True if the pooler has promised to ignore terms below a number.
 has_promised() {
     [ -f "$PROMISE" ] || return 1
     while read -r key value || [ -n "$key" ]; do
@@ -48,7 +46,7 @@ has_promised() {
     return 1
 }
 
-# Whether what was restored from a backup is not consistent yet.
+# True while data from a backup is not consistent yet.
 is_restoring() {
     [ ! -f backup_label ] || return 0
     LC_ALL=C pg_controldata . 2>/dev/null | while read -r subject aspect detail position; do
@@ -56,7 +54,7 @@ is_restoring() {
     done | read -r _
 }
 
-# Whether a setting has a value. Of several lines for it the last one counts.
+# True if a setting has a value. The last of its lines counts.
 is_set() {
     setting=
     while read -r name _ value; do
@@ -65,7 +63,7 @@ is_set() {
     [ -n "$setting" ] && [ "$setting" != "''" ]
 }
 
-# Whether connections are accepted, which the last line of the file says.
+# True if PostgreSQL accepts connections, according to the last line of the file.
 is_open() {
     state=
     while read -r line || [ -n "$line" ]; do
@@ -74,7 +72,7 @@ is_open() {
     [ "$state" = ready ]
 }
 
-# Whether the shard promotes this instance now. It has been given standbys to wait for, and follows nobody.
+# True while this instance is being promoted: it has synchronous standbys and no primary.
 is_about_to_lead() {
     is_open && is_set synchronous_standby_names && ! is_set primary_conninfo
 }
@@ -88,7 +86,7 @@ fetch() {
     pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-get "$1" "$2"
 }
 
-# Fetches a segment, of which so many bytes were written before its timeline was left.
+# Fetches a segment, and keeps only the given number of bytes, which were written before the fork.
 fetch_until() {
     if [ "$3" -le 0 ]; then
         echo "segment $1 is left out: the timeline was left by then" >&2
@@ -98,7 +96,7 @@ fetch_until() {
         fetch "$1" "$2"
         return
     fi
-    # The new primary archives what it has of it under this name. Where that is all there is, nobody else has it.
+    # The new primary archives its part of the segment under this name. This may be the only copy.
     fetch "$1" "$2" || fetch "$1.partial" "$2"
     echo "segment $1 ends after $3 bytes, where the timeline was left" >&2
     truncate -s "$3" "$2"
