@@ -1,8 +1,8 @@
 //! Applies the objects of an owner, and deletes those that the owner no longer wants.
 
 use k8s_openapi::api::core::v1::Pod;
-use kube::api::ApiResource;
 use kube::Resource;
+use kube::api::ApiResource;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Component};
 

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_delay_grows_with_the_number_of_delayed statuses() {
+    async fn the_delay_grows_with_the_number_of_delayed_statuses() {
         for (count, seconds) in [(1, 10), (20, 10), (100, 50), (1000, 120)] {
             let (statuses, began) = (Statuses::new(&Memories::default()), Instant::now());
             for uid in 0..count {

@@ -45,7 +45,7 @@ pub fn build(cluster: &MultigresCluster) {
     let mut keys = BTreeSet::new();
     for manifest in render(cluster, &Environment::default()) {
         let key = manifest.key();
-        assert!(!key.name.is_empty() && key.name.len() <= 253, "{key}");
+        assert!(!manifest.name.is_empty() && manifest.name.len() <= 253, "{key}");
         assert!(keys.insert(key.to_string()), "two of {key}");
     }
 }
