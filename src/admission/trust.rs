@@ -149,7 +149,7 @@ impl Keeper {
             if !self.objects.configurations_are_known() || !self.is_ours()? {
                 continue;
             }
-            let trouble = match self.advance().await {
+            let trouble = match self.execute_steps().await {
                 Ok(()) => self.malformed(),
                 Err(error) => Some(api_error::chain(&*error)),
             };
@@ -183,7 +183,7 @@ impl Keeper {
 
     /// Executes steps until none is left. Does nothing while the clock of this replica is wrong: it would remove
     /// valid certificates as expired, and issue others that API servers refuse.
-    async fn advance(&mut self) -> anyhow::Result<()> {
+    async fn execute_steps(&mut self) -> anyhow::Result<()> {
         for _ in 0..MAX_STEPS {
             if !self.objects.are_known() {
                 return Ok(());
@@ -420,7 +420,7 @@ mod tests {
         for (expected, is_ready) in
             [("Secret \"multigres-operator-ca\"", true), ("ahead of the API server's; correct", false)]
         {
-            let error = api_error::chain(&*keeper.advance().await.unwrap_err());
+            let error = api_error::chain(&*keeper.execute_steps().await.unwrap_err());
             assert!(error.contains(expected), "{error}");
             keeper.report();
             assert_eq!(!readiness.closed().contains(&"certificate"), is_ready);

@@ -89,7 +89,7 @@ fn condition_states(end: Option<&Result<(), String>>, progress: Progress) -> Vec
     };
     let is = |type_, status: bool, reason, message: &str| ConditionState::new(type_, status, reason, message);
     let over = || {
-        let message = "Nothing is left to do.";
+        let message = "The backup has ended.";
         ["Reconciling", "Stalled"].map(|type_| is(type_, false, Reason::Reconciled, message))
     };
     match (end, progress) {

@@ -42,8 +42,8 @@ pub async fn run(args: &Args) -> Exit {
     // The mutating webhook sets this field for every new cluster.
     if admitted.spec.workload_revision.is_none() {
         bail!(
-            "clusters in namespace {} are not reviewed: let the operator watch it, and look for the label \
-             multigres.com/admission at the namespace",
+            "clusters in namespace {} bypass admission: let the operator watch the namespace, and remove its \
+             label multigres.com/admission",
             args.namespace
         );
     }

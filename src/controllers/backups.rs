@@ -70,7 +70,7 @@ pub fn under_way(shard: &MultiShard, cx: &Context) -> Option<String> {
 }
 
 /// Takes the next step of a shard's backups, if there is one, and reports their status.
-pub async fn advance(
+pub async fn reconcile(
     shard: &MultiShard,
     cx: &Context,
     plan: &ChildPlan,

@@ -159,7 +159,7 @@ async fn publish(shard: &MultiShard, cx: &Context, key: &ObjectKey, run: JobRun)
     };
     match &drill.message {
         _ if passed => {
-            let note = format!("The newest backup was restored and found sound, in {took} s");
+            let note = format!("The newest backup was restored and verified in {took} s");
             cx.events.normal(&about, EventReason::DrillPassed, note).await;
         }
         message => {

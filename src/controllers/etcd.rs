@@ -104,7 +104,9 @@ async fn access(cx: &Context, server: &TopoServer, namespace: &str) -> Result<Ac
 /// Members and alarms of the etcd. None if it does not answer.
 async fn etcd_state(cx: &Context, server: &TopoServer, namespace: &str) -> Option<EtcdState> {
     let etcd = access(cx, server, namespace).await;
-    let etcd = etcd.inspect_err(|trouble| tracing::debug!(trouble.message, "etcd is not asked")).ok()?;
+    let etcd = etcd
+        .inspect_err(|trouble| tracing::debug!(trouble.message, "cannot check the members of etcd"))
+        .ok()?;
     let answer = cx.topology.etcd(&etcd).await;
     answer.inspect_err(|error| tracing::debug!(%error, "the members of etcd are not known")).ok()
 }
@@ -222,7 +224,7 @@ fn troubles(server: &TopoServer, cx: &Context, seen: &EtcdObservation) -> Vec<Tr
 fn out_of_space(server: &TopoServer) -> Trouble {
     let set = names::etcd(&server.spec.cluster);
     let room = if server.spec.replaces_members() {
-        "The quota is half of a volume: raise the storage of dataVolumeClaimTemplate, then set spec.restartedAt"
+        "The quota is half of the volume's size, at most 8 GiB: raise the storage of dataVolumeClaimTemplate, then set spec.restartedAt"
     } else {
         "Free space"
     };
@@ -422,9 +424,9 @@ mod tests {
     #[test]
     fn the_message_about_missing_space_explains_the_remedy() {
         let says = |revision| out_of_space(&server(revision)).message;
-        assert!(says(2).contains("The quota is half of a volume"), "{}", says(2));
+        assert!(says(2).contains("The quota is half of the volume"), "{}", says(2));
         assert!(
-            !says(1).contains("half of a volume") && says(1).contains("etcdctl alarm disarm"),
+            !says(1).contains("half of the volume") && says(1).contains("etcdctl alarm disarm"),
             "{}",
             says(1)
         );

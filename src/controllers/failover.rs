@@ -65,7 +65,7 @@ pub fn on_change(cx: &Arc<Context>, change: &Change) {
         tokio::spawn(async move {
             tokio::select! {
                 () = recovery => {}
-                () = fence.closed() => tracing::info!("leadership ended before a failover did"),
+                () = fence.closed() => tracing::info!("stopped the calls for a failover: leadership was lost"),
             }
         });
     }
@@ -91,7 +91,7 @@ async fn recover(cx: Arc<Context>, leader: Leader, pod: ObjectKey) {
 async fn run_failover(cx: &Context, shard: &MultiShard, leader: &Leader, pod: &ObjectKey) {
     let global = match topology::of_shard(shard, cx).await {
         Ok(global) => global,
-        Err(trouble) => return tracing::warn!(trouble.message, "multiorch cannot be told"),
+        Err(trouble) => return tracing::warn!(trouble.message, "cannot request a failover"),
     };
     let ending = cx.objects.get(pod).map(|pod| pod.uid);
     let cells = Mutex::new(cells(shard, &leader.cell));
@@ -140,7 +140,7 @@ impl Failover for ShardFailover<'_> {
                     self.cells.lock().swap(0, index);
                     return problems;
                 }
-                Err(error) => tracing::debug!(%error, cell, "no orchestrator can be told"),
+                Err(error) => tracing::debug!(%error, cell, "cannot request a failover from an orchestrator"),
             }
         }
         None

@@ -201,9 +201,8 @@ async fn own_password(
 /// Compares the roles with those in PostgreSQL, and changes them. Returns the plan.
 async fn change(shard: &MultiShard, cx: &Context, wanted: &[WantedRole<'_>]) -> Result<RolePlan, Trouble> {
     let found = topology::execute(shard, cx, ROLES.to_owned()).await?.unwrap_or_default();
-    let mut found: Vec<FoundRole> = serde_json::from_str(&found).map_err(|_| {
-        Trouble::passing(Reason::RolesRefused, "The primary does not say which roles it has.")
-    })?;
+    let mut found: Vec<FoundRole> = serde_json::from_str(&found)
+        .map_err(|_| Trouble::passing(Reason::RolesRefused, "The roles cannot be read from the primary."))?;
     if shard.spec.database_record.is_none() {
         // Roles of applications are not removed from a shard that no longer has the record.
         found.retain(|role| role.name == MONITOR);

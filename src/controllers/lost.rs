@@ -200,7 +200,8 @@ async fn is_restorable(shard: &MultiShard, cx: &Context, global: &Access, lost: 
         Ok(_) => "no backup of its shard is complete".to_owned(),
         Err(error) => format!("the backups of its shard cannot be listed: {error}"),
     };
-    let note = format!("Pod {} is lost and its volume is kept, because {why}", lost.pod);
+    let note =
+        format!("Pod {} cannot follow the primary, but its volume is not recreated, because {why}", lost.pod);
     cx.events.warning(&shard.object_ref(&()), EventReason::InstanceNotReplaced, note).await;
     false
 }

@@ -161,7 +161,7 @@ fn value<'a>(secret: &'a Secret, key: &str) -> Option<&'a [u8]> {
 fn expiring(secret: &ReadSecret) -> Option<ConditionState> {
     let Time(end) = secret.expires.as_ref()?;
     let message = format!(
-        "The certificate in Secret {} ends on {}. Renew it; the gateways are then replaced.",
+        "The certificate in Secret {} expires on {}. Renew it; the gateways are then replaced.",
         secret.name,
         end.strftime("%Y-%m-%d at %H:%M UTC")
     );
@@ -216,7 +216,7 @@ mod tests {
             let left = issued.not_after().duration_since(reading.warns_from.unwrap()).unwrap();
             assert!((earliest..=latest).contains(&left), "{lifetime:?}: {left:?}");
             let message = expiring(&reading.secret).unwrap().message;
-            assert!(message.starts_with("The certificate in Secret a ends on 2027-"), "{message}");
+            assert!(message.starts_with("The certificate in Secret a expires on 2027-"), "{message}");
         }
     }
 

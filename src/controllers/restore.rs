@@ -175,9 +175,9 @@ fn report(
         }
         RestoreStep::Fail => {
             let (job, reason) =
-                (shard.spec.names().restore(), job_output.unwrap_or("its pods have the reason"));
+                (shard.spec.names().restore(), job_output.unwrap_or("see the logs of the Job's pods"));
             let message = format!(
-                "The backup of {source} could not be restored: {reason}. Correct restoreFrom, or mend the cause and \
+                "The backup of {source} could not be restored: {reason}. Correct restoreFrom, or fix the cause and \
                  delete Job {job} to try again."
             );
             not_restored(Reason::RestoreFailed, message, true)

@@ -39,7 +39,7 @@ pub async fn free(shard: &MultiShard, cx: &Context, roles: &Roles, plan: &ChildP
         Some(FreeingStep::Remove { pod, id }) => match topology::remove_from_cohort(shard, cx, &id).await {
             Ok(()) => {
                 let note = format!(
-                    "Freed standby {pod}, which an abandoned failover had left without a primary to follow"
+                    "Removed standby {pod} from the cohort, so that it can rejoin after an unfinished failover"
                 );
                 cx.events.of_pod(&about, &pod, EventReason::StandbyFreed, note).await;
             }
@@ -80,7 +80,7 @@ async fn replace_primary(shard: &MultiShard, cx: &Context, primary: &str, cause:
                     "its data volume is full, and PostgreSQL opens no session; request a larger volume"
                 }
                 EvictionCause::Fault(HiddenFault::UnfinishedPromotion) => {
-                    "its promotion did not end, and its pooler refuses queries"
+                    "its promotion did not finish, and its pooler refuses queries"
                 }
             };
             let note = format!("{ended} pod {primary} of the primary: {why}");

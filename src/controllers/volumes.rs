@@ -87,7 +87,7 @@ async fn grow_set(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
     };
     let kind = if changes.iter().any(|change| change.growth.is_some()) { "larger" } else { "other" };
     match sets.delete(&manifest.name, &params).await {
-        Ok(_) => Err(waits(format!("StatefulSet {} was recreated for {kind} volumes", manifest.name))),
+        Ok(_) => Err(waits(format!("StatefulSet {} is being recreated for {kind} volumes", manifest.name))),
         Err(kube::Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(true),
         Err(error) => Err(unreachable(manifest, &error)),
     }

@@ -133,7 +133,7 @@
   for: 15m
   summary: "Cluster \"NAMESPACE/CLUSTER\" needs a person: REASON"
   command: kubectl --namespace NAMESPACE describe multigrescluster CLUSTER
-  risk: The cluster does not become what its spec asks for. What runs continues to run.
+  risk: Changes of the spec are not applied. Running pods are not affected.
   remedy: |-
     MEANING
     The message of the condition `Stalled` has the details.

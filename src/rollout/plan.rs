@@ -122,7 +122,7 @@ impl<'a> Todo<'a> {
             return Some(self.remove_idle(pool, pod));
         }
         let replaced = self.outdated.iter().find(|(pod, _)| self.is_idle(pod));
-        replaced.map(|(pod, why)| delete(pod, format!("it serves nothing, and {}", why.in_words())))
+        replaced.map(|(pod, why)| delete(pod, format!("it is not serving, and {}", why.in_words())))
     }
 
     /// Surplus instances that serve nothing or no longer exist.
@@ -286,7 +286,7 @@ impl<'a> Todo<'a> {
     fn remove_idle(&self, pool: &PoolView, pod: Option<&PodView>) -> RolloutStep {
         let name = pod.map_or_else(|| pool.pod_name(self.shard.existing(pool) - 1), |pod| pod.name.clone());
         if self.shard.cohort.contains(&name) {
-            let why = "it serves nothing, and the spec no longer contains it".to_owned();
+            let why = "it is not serving, and the spec no longer contains it".to_owned();
             return RolloutStep::RemoveFromCohort { pod: name, why };
         }
         self.remove(pool, pod)

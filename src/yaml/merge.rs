@@ -155,7 +155,7 @@ fn map(written: Vec<(Key, Node)>, text: &str) -> Result<Vec<(Key, Node)>, Unread
         let key = key_of(key, text);
         if !explicit.insert(key.name.clone()) {
             let message = format!(
-                "key {:?} stands there twice, and kubectl takes the last one; remove one of them",
+                "key {:?} is duplicated, and kubectl uses the last one; remove one of them",
                 key.name
             );
             return Err(Unreadable { message, span: Some(key.span) });

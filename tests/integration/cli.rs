@@ -73,7 +73,7 @@ async fn check_admission_finds_out_if_webhooks_respond() {
         .unwrap();
     let unchecked = || async {
         let output = check();
-        String::from_utf8_lossy(&output.stderr).contains("are not reviewed").then_some(output.status.code())
+        String::from_utf8_lossy(&output.stderr).contains("bypass admission").then_some(output.status.code())
     };
     assert_eq!(eventually("nobody reviews clusters here", unchecked).await.unwrap(), Some(2));
 }

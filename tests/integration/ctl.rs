@@ -236,7 +236,7 @@ async fn errors_about_wrong_arguments_suggest_valid_ones() {
     person.fails(&["psql", "small"], "no primary of database \"app\" is known");
     person.fails(
         &["switchover", "small", "--yes"],
-        "database \"app\" is left as it is: its shard is not ready",
+        "cannot switch over database \"app\": its shard is not ready",
     );
 }
 

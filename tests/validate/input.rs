@@ -168,7 +168,7 @@ fn unusable_input_has_its_own_exit_status() {
         (
             &b"a: 1\na: 2\n"[..],
             Some((2, 1)),
-            "not YAML: key \"a\" stands there twice, and kubectl takes the last one; remove one of them",
+            "not YAML: key \"a\" is duplicated, and kubectl uses the last one; remove one of them",
         ),
         (b"a:\n\t- b\n", Some((2, 2)), "not YAML: tabs disallowed within this context (block indentation)"),
         (b"a: [1\n", Some((1, 4)), "not YAML: unclosed bracket '['"),

@@ -19,13 +19,13 @@ status:
     status: "True"
     type: Failed
   - lastTransitionTime: "2026-01-02T03:04:05Z"
-    message: Nothing is left to do.
+    message: The backup has ended.
     observedGeneration: 1
     reason: Reconciled
     status: "False"
     type: Reconciling
   - lastTransitionTime: "2026-01-02T03:04:05Z"
-    message: Nothing is left to do.
+    message: The backup has ended.
     observedGeneration: 1
     reason: Reconciled
     status: "False"

@@ -90,7 +90,7 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
     };
     let Some(status) = follow::until(session, &name, end).await? else {
         let options = session.options();
-        eprintln!("the backup goes on; to see it, run: kubectl get multigresbackup {name}{options}");
+        eprintln!("the backup continues; to see it, run: kubectl get multigresbackup {name}{options}");
         return Ok(ExitCode::from(INTERRUPTED));
     };
     print_line(&summary(&status))?;

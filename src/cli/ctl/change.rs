@@ -81,7 +81,7 @@ pub async fn restart(session: &Session, RestartArgs { name, wait }: &RestartArgs
         None
     };
     if follow::until(session, name, is_done).await?.is_none() {
-        eprintln!("the restart goes on");
+        eprintln!("the restart continues");
         return Ok(ExitCode::from(INTERRUPTED));
     }
     print_line(&format!("{name}: every pod was replaced"))?;

@@ -80,7 +80,7 @@ where
                     }
                 }
                 Err(error) => {
-                    failures.add(error).context("the operator goes on, but its progress cannot be read")?;
+                    failures.add(error).context("the operator continues, but its progress cannot be read")?;
                 }
             }
         }

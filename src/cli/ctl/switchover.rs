@@ -79,7 +79,7 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
     let name = shard.metadata.name.as_deref().unwrap_or_default();
     let Some(without_writes) = follow::until(session, name, without_writes).await? else {
         let (cluster, options) = (&args.target.cluster, session.options());
-        eprintln!("the switchover goes on; to see it, run: kubectl multigres status {cluster}{options}");
+        eprintln!("the switchover continues; to see it, run: kubectl multigres status {cluster}{options}");
         return Ok(ExitCode::from(INTERRUPTED));
     };
     print_line(&result(&database, without_writes))?;
@@ -107,7 +107,7 @@ async fn movable_primary(
         bail!("database {} does not have exactly one shard", quote(database))
     };
     let backups = session.api::<MultigresBackup>().list(&ListParams::default()).await.map_err(failed)?;
-    let about = || format!("database {} is left as it is", quote(database));
+    let about = || format!("cannot switch over database {}", quote(database));
     let primary = movable(&shard, &backups.items).with_context(about)?.to_owned();
     Ok((shard, primary))
 }

@@ -98,12 +98,12 @@ fn unusable_input_is_reported_with_its_position() {
     for (bytes, message) in [
         (
             &b"a: 1\na: 2\n"[..],
-            "FILE:2:1: not YAML: key \"a\" stands there twice, and kubectl takes the last one; remove one of them",
+            "FILE:2:1: not YAML: key \"a\" is duplicated, and kubectl uses the last one; remove one of them",
         ),
         (b"a:\n\t- b\n", "FILE:2:2: not YAML: tabs disallowed within this context (block indentation)"),
         (
             b"{\"a\": 1, \"a\": 2}",
-            "FILE:1:10: not YAML: key \"a\" stands there twice, and kubectl takes the last one; remove one of them",
+            "FILE:1:10: not YAML: key \"a\" is duplicated, and kubectl uses the last one; remove one of them",
         ),
         (b"a: \xc3\xa9\nb: \xff\n", "FILE:2:4: not UTF-8"),
     ] {

@@ -28,7 +28,7 @@ pub fn summary(id: &str) -> &'static str {
         UNUSABLE => "A file exists, is readable, and is valid YAML.",
         NOTICE => "Consequences of a change, and violations of the schema that existed before it.",
         REPEATED => "A file has each object once.",
-        EXPORTED => "A manifest has no identity: the API server gives it one.",
+        EXPORTED => "A manifest must not contain metadata that the API server sets.",
         NULL => "A field without a value is absent.",
         SKIPPED => "A manifest of a kind of this API has the API's group.",
         _ => "A manifest matches the schema of its kind.",

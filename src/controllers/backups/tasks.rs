@@ -98,8 +98,8 @@ impl TaskContext {
             let stop = task.stop.clone();
             tokio::select! {
                 () = work => {}
-                () = stop.cancelled() => tracing::info!("a pod ends; what it did for backups is given up"),
-                () = fence.closed() => tracing::info!("leadership ended before a task did"),
+                () = stop.cancelled() => tracing::info!("canceled a backup task: its pod is terminating"),
+                () = fence.closed() => tracing::info!("canceled a backup task: leadership was lost"),
             }
             drop(task);
         });
@@ -128,10 +128,7 @@ impl TaskContext {
     async fn while_led<T>(&self, term: Option<i64>, work: impl Future<Output = T>) -> Option<T> {
         let result = leader::while_led(self.topology.as_ref(), &self.global, &self.shard, term, work).await;
         if result.is_none() {
-            tracing::info!(
-                shard = self.about.name,
-                "the shard has lost its primary; the work of a pooler for backups is given up"
-            );
+            tracing::info!(shard = self.about.name, "canceled a backup task: the shard has no primary");
         }
         result
     }

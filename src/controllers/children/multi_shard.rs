@@ -97,7 +97,7 @@ impl Child for MultiShard {
             initialized::observe(self, cx, &roles, &expected, &plan.manifests)
         };
         let backups = match initialized {
-            Truth::True => Some(backups::advance(self, cx, plan, &roles, &expected.names).await),
+            Truth::True => Some(backups::reconcile(self, cx, plan, &roles, &expected.names).await),
             Truth::False | Truth::Unknown => None,
         };
         let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();

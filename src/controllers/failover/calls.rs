@@ -47,7 +47,7 @@ pub(super) enum ElectionState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FailoverEnd {
     /// The shard has a primary with a later term.
-    LedAnew,
+    NewPrimary,
     /// The orchestrators report no problem.
     NothingLeft,
     /// The time is over. The orchestrators have noticed the failure themselves.
@@ -57,9 +57,9 @@ pub(super) enum FailoverEnd {
 impl fmt::Display for FailoverEnd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::LedAnew => "there is a new primary",
+            Self::NewPrimary => "there is a new primary",
             Self::NothingLeft => "no problem remains",
-            Self::TimedOut => "the time is over",
+            Self::TimedOut => "timed out",
         })
     }
 }
@@ -76,7 +76,7 @@ pub(super) async fn call_until_led(failover: &impl Failover) -> FailoverEnd {
         end = call_until_quiet(failover) => return end,
     }
     match timeout_at(deadline, wait_for(failover, ElectionState::Won)).await {
-        Ok(()) => FailoverEnd::LedAnew,
+        Ok(()) => FailoverEnd::NewPrimary,
         Err(_) => FailoverEnd::TimedOut,
     }
 }
@@ -195,9 +195,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn calls_to_orchestrators_stop_once_an_election_has_begun() {
         for (begun_after, led_after, end, calls) in [
-            (Some(3), Some(10), FailoverEnd::LedAnew, 3),
-            (None, Some(3), FailoverEnd::LedAnew, 3),
-            (None, Some(0), FailoverEnd::LedAnew, 0),
+            (Some(3), Some(10), FailoverEnd::NewPrimary, 3),
+            (None, Some(3), FailoverEnd::NewPrimary, 3),
+            (None, Some(0), FailoverEnd::NewPrimary, 0),
             (Some(1), None, FailoverEnd::TimedOut, 1),
         ] {
             let answers = vec!["LeaderIsDead"; 1000];

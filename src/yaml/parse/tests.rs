@@ -149,7 +149,7 @@ fn invalid_yaml_is_reported_with_its_position() {
         (
             "a: 1\na: 2\n",
             "2:1 a",
-            "key \"a\" stands there twice, and kubectl takes the last one; remove one of them",
+            "key \"a\" is duplicated, and kubectl uses the last one; remove one of them",
         ),
         ("é:\n\t- b\n", "2:2 -", "tabs disallowed within this context (block indentation)"),
         ("a: é\nb: [1\n", "2:4 [", "unclosed bracket '['"),
@@ -198,7 +198,7 @@ fn keys_are_converted_as_kubectl_does() {
         json!({"true": "a", "10": "b", "1000": "c", "n": "d", "1.5": "e"})
     );
     assert_eq!(keys("~: a\n").unwrap_err().message, "null is not allowed here");
-    assert!(keys("1: a\n\"1\": b\n").unwrap_err().message.starts_with("key \"1\" stands there twice"));
+    assert!(keys("1: a\n\"1\": b\n").unwrap_err().message.starts_with("key \"1\" is duplicated"));
 }
 
 #[test]

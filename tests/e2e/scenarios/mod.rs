@@ -111,7 +111,7 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(logins::a_role_writes_while_its_password_changes, "The password of an application's role changes"),
     long!(renewal::clients_get_a_renewed_certificate, "The certificate of a gateway is renewed"),
     scenario!(reads::standbys_serve_reads, "Clients read from standbys"),
-    long!(reads::reads_fail_without_standbys, "Clients read while there is no standby"),
+    long!(reads::reads_fail_without_standbys, "Clients read without a standby"),
     scenario!(scaling::a_pool_grows_and_shrinks, "A pool grows and shrinks"),
     scenario!(backups::a_standby_takes_backups, "Backups by request and by schedule"),
     long!(backups::a_backup_survives_a_killed_operator, "The operator is killed in the middle of a backup"),

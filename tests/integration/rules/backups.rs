@@ -39,7 +39,7 @@ pub async fn write_status_with_backups(namespace: &Namespace<'_>) {
     let kept = json!({"count": 2, "full": ends, "earliestRecoverable": ends[1]});
     let expiring = json!({
         "type": "CertificateExpiring", "status": "True", "reason": "CertificateExpiring", "lastTransitionTime": ends[0],
-        "message": "MultiCell sound-zone-a: the certificate in Secret gateway ends on 2026-01-16 at 03:04 UTC",
+        "message": "MultiCell sound-zone-a: the certificate in Secret gateway expires on 2026-01-16 at 03:04 UTC",
     });
     let status = json!({"databases": {"short": {"backup": kept}}, "conditions": [expiring]});
     namespace.clusters().merge_subresource("status", "sound", json!({"status": status})).await.allowed();

@@ -299,7 +299,7 @@ pub const CREATED: &[Warned] = &[
     (
         "W14",
         nothing,
-        "database \"short\" will use data of an earlier one; to start empty, delete 1 volume, the first is \"made\"",
+        "database \"short\" will reuse retained data; to start empty, delete 1 volume, such as \"made\"",
         renamed,
     ),
     ("W15", backed_up, "one node has the volume, so all 4 instances must run there", nothing),
@@ -370,7 +370,7 @@ pub const CHANGED: &[Warned] = &[
     (
         "W16",
         |c| c["spec"]["paused"] = json!(false),
-        "unpausing creates 7 objects, the first is MultiAdmin \"sound-admin\"",
+        "unpausing creates 7 objects, such as MultiAdmin \"sound-admin\"",
         |c| c["spec"]["deletionProtection"] = json!(true),
     ),
     (
@@ -388,7 +388,7 @@ pub const CHANGED: &[Warned] = &[
     (
         "L04",
         |c| cell(c)["spec"]["multiGateway"]["tls"] = json!({"secretRef": {"name": "gateway"}}),
-        "MultiCell sound-zone-a: the certificate in Secret gateway ends on 2026-01-16 at 03:04 UTC",
+        "MultiCell sound-zone-a: the certificate in Secret gateway expires on 2026-01-16 at 03:04 UTC",
         nothing,
     ),
     (

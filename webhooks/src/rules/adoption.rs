@@ -130,7 +130,7 @@ impl Adoption<'_> {
             report.error(path, cause.reason, &cause.message, message);
         }
         let refused: HashSet<&str> = findings.iter().map(|cause| cause.field.as_str()).collect();
-        tell_changes(self.kind, &self.name, &self.existing.spec, &self.desired["spec"], &refused, report);
+        report_changes(self.kind, &self.name, &self.existing.spec, &self.desired["spec"], &refused, report);
     }
 
     /// Errors that the child would have as an update of the existing one, but not as a new object.
@@ -176,7 +176,7 @@ impl Adoption<'_> {
 }
 
 /// Warns about the changes to a child, except those of the fields in `but`.
-pub(super) fn tell_changes(
+pub(super) fn report_changes(
     kind: ChildKind,
     name: &str,
     live: &Value,

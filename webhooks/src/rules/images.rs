@@ -55,14 +55,14 @@ rule!(
 );
 
 fn floating_tags(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    tell_floating(&cx.new, report);
+    warn_floating(&cx.new, report);
 }
 
 fn floating_tags_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    tell_floating(&cx.new.spec, report);
+    warn_floating(&cx.new.spec, report);
 }
 
-fn tell_floating<'a>(object: &impl Fields<'a>, report: &mut Reporter<'_>) {
+fn warn_floating<'a>(object: &impl Fields<'a>, report: &mut Reporter<'_>) {
     let mut floating: BTreeMap<String, (FieldPath, usize)> = BTreeMap::new();
     object.each_field(&mut |path, field| {
         let Field::Image(image) = field else { return };

@@ -16,14 +16,14 @@ rule!(
 );
 
 fn missing_classes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    tell_missing(&cx.new, cx.lookup, report);
+    warn_missing(&cx.new, cx.lookup, report);
 }
 
 fn missing_classes_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    tell_missing(&cx.new.spec, cx.lookup, report);
+    warn_missing(&cx.new.spec, cx.lookup, report);
 }
 
-fn tell_missing<'a>(object: &impl Fields<'a>, lookup: &dyn Lookup, report: &mut Reporter<'_>) {
+fn warn_missing<'a>(object: &impl Fields<'a>, lookup: &dyn Lookup, report: &mut Reporter<'_>) {
     let mut wanted: BTreeMap<&str, (FieldPath, usize)> = BTreeMap::new();
     object.each_field(&mut |path, field| {
         if let Field::Placement(placement) = field

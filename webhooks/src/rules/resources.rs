@@ -76,15 +76,15 @@ rule!(
 );
 
 fn doubtful_amounts(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    tell_doubtful(&cx.new, report);
+    warn_doubtful(&cx.new, report);
 }
 
 fn doubtful_amounts_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    tell_doubtful(&cx.new.spec, report);
+    warn_doubtful(&cx.new.spec, report);
 }
 
 /// Reports each kind of doubt once, with the first affected field.
-fn tell_doubtful<'a>(object: &impl Fields<'a>, report: &mut Reporter<'_>) {
+fn warn_doubtful<'a>(object: &impl Fields<'a>, report: &mut Reporter<'_>) {
     let mut doubts: BTreeMap<String, (FieldPath, usize)> = BTreeMap::new();
     let mut doubt = |path: &Path<'_>, resource: &str, amount: &Quantity| {
         if let Some(doubt) = doubt_about(resource, amount).or_else(|| shortage(path, amount)) {

@@ -82,7 +82,7 @@ fn retained_data(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         if let Some(first) = claims.iter().map(|claim| claim.name.as_str()).min() {
             let volumes = count(i64::try_from(claims.len()).unwrap_or(i64::MAX), "volume");
             report.warn(format!(
-                "{what} will use data of an earlier one; to start empty, delete {volumes}, the first is {}",
+                "{what} will reuse retained data; to start empty, delete {volumes}, such as {}",
                 quote(first)
             ));
         }
@@ -315,9 +315,7 @@ mod tests {
         let claim = |name: &str| Claim { name: name.to_owned(), ..Claim::default() };
         let claims = Claims(Known::Yes(vec![claim("b"), claim("a")]));
         let told_of = |what: &str| {
-            format!(
-                "{what} will use data of an earlier one; to start empty, delete 2 volumes, the first is \"a\""
-            )
+            format!("{what} will reuse retained data; to start empty, delete 2 volumes, such as \"a\"")
         };
         let of = |name: &str| told_of(&format!("database {name:?}"));
         assert_eq!(found("W14", &small(), None, &claims), [of("full"), of("short"), told_of("etcd")]);

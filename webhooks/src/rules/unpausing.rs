@@ -9,7 +9,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::knowledge::lookup::Known;
 use crate::report::quote;
-use crate::rules::adoption::{desired, tell_changes};
+use crate::rules::adoption::{desired, report_changes};
 use crate::rules::text::count;
 
 /// Ignored in the comparison, because unpausing changes it.
@@ -32,7 +32,7 @@ fn put_back(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     each_child(cx.new.cluster, &mut |kind, name| match cx.lookup.child(kind, namespace, name) {
         Known::Yes(Some(live)) => {
             if let Some(desired) = desired(&children, kind, name) {
-                tell_changes(
+                report_changes(
                     kind,
                     name,
                     &live.spec,
@@ -47,7 +47,7 @@ fn put_back(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     });
     if let Some((name, kind)) = missing.iter().min_by_key(|(name, _)| name) {
         let objects = count(i64::try_from(missing.len()).unwrap_or(i64::MAX), "object");
-        report.warn(format!("unpausing creates {objects}, the first is {} {}", kind.as_str(), quote(name)));
+        report.warn(format!("unpausing creates {objects}, such as {} {}", kind.as_str(), quote(name)));
     }
 }
 
@@ -88,7 +88,7 @@ mod tests {
         assert!(found("W16", &small(), Some(&small()), &edits).is_empty());
         assert!(found("W16", &paused, Some(&paused), &edits).is_empty());
         assert!(found("W16", &small(), None, &edits).is_empty());
-        let gone = "unpausing creates 7 objects, the first is MultiCell \"c-a\"";
+        let gone = "unpausing creates 7 objects, such as MultiCell \"c-a\"";
         assert_eq!(found("W16", &small(), Some(&paused), &Children::default()), [gone]);
     }
 }

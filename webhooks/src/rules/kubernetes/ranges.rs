@@ -28,7 +28,7 @@ impl Range {
         let first = first(address, bits);
         if first != address {
             let all = bits_of(address);
-            return Err(format!("is an address and a range at once; use {first}/{bits} or {address}/{all}"));
+            return Err(format!("has host bits set; use {first}/{bits} or {address}/{all}"));
         }
         Ok(Self { first, bits })
     }
@@ -108,12 +108,9 @@ mod tests {
             ("::/0", None),
             ("2001:0db8:0::/32", None),
             ("2001:db8::1/128", None),
-            ("10.1.2.3/8", Some("is an address and a range at once; use 10.0.0.0/8 or 10.1.2.3/32")),
-            ("1.2.3.4/0", Some("is an address and a range at once; use 0.0.0.0/0 or 1.2.3.4/32")),
-            (
-                "2001:db8::1/32",
-                Some("is an address and a range at once; use 2001:db8::/32 or 2001:db8::1/128"),
-            ),
+            ("10.1.2.3/8", Some("has host bits set; use 10.0.0.0/8 or 10.1.2.3/32")),
+            ("1.2.3.4/0", Some("has host bits set; use 0.0.0.0/0 or 1.2.3.4/32")),
+            ("2001:db8::1/32", Some("has host bits set; use 2001:db8::/32 or 2001:db8::1/128")),
             ("::ffff:1.2.3.4/104", Some("has an IPv4 address in IPv6 form")),
             ("::ffff:0:0/96", Some("has an IPv4 address in IPv6 form")),
             ("10.0.0.0/08", Some("has a number with a leading zero")),

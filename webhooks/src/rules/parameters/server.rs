@@ -137,7 +137,7 @@ impl Parameter {
         let options = || self.options.split(',');
         match self.type_ {
             ParameterType::Boolean if BOOLEANS.iter().any(|word| word.eq_ignore_ascii_case(value)) => None,
-            ParameterType::Boolean => Some("is not a switch; use \"on\" or \"off\"".to_owned()),
+            ParameterType::Boolean => Some("is not a Boolean; use \"on\" or \"off\"".to_owned()),
             ParameterType::Enum if options().any(|option| option.eq_ignore_ascii_case(value)) => None,
             ParameterType::Enum => Some(no_option(options())),
             ParameterType::Integer | ParameterType::Real => self.problem_of_number(value),
@@ -252,7 +252,7 @@ mod tests {
         let names = Some("is not a list of names; use for example \"a, b\"");
         compare(&[
             ("jit", "OFF", None),
-            ("jit", "maybe", Some("is not a switch; use \"on\" or \"off\"")),
+            ("jit", "maybe", Some("is not a Boolean; use \"on\" or \"off\"")),
             ("wal_compression", "lz4", None),
             ("xmloption", "x", Some("is not an option; use \"content\" or \"document\"")),
             ("huge_pages", "on", Some("is not an option; use \"off\" or \"try\"")),
