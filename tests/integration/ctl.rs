@@ -198,6 +198,28 @@ async fn the_restore_command_writes_a_manifest() {
     let manifest = fs::read_to_string(person.plugin.directory().join("again.yaml")).unwrap();
     assert!(manifest.contains("restoreFrom:\n"), "{manifest}");
     assert_eq!(namespace.get("multigrescluster", "again").await, None);
+
+    // A file with other content is kept, and one with the same content is used.
+    person
+        .fails(&["restore", "small", "--to", "again", "--lsn", "0/10", "--yes"], "again.yaml exists already");
+    person.must(&["restore", "small", "--to", "again", "--yes"]);
+    assert!(namespace.get("multigrescluster", "again").await.is_some());
+}
+
+#[tokio::test]
+async fn an_interrupted_backup_command_leaves_the_backup_running() {
+    let namespace = small("ctl-interrupt").await;
+    let person = Person::of(&namespace);
+    let mut command = person.command(&["backup", "small", "--name", "now"]);
+    let mut backup = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+    // The first line of progress shows that the command waits.
+    let mut progress = BufReader::new(backup.stderr.take().unwrap()).lines();
+    progress.next().unwrap().unwrap();
+    assert!(Command::new("kill").args(["-INT", &backup.id().to_string()]).status().unwrap().success());
+    let rest: String = progress.map(Result::unwrap).collect();
+    assert!(rest.contains("the backup continues"), "{rest}");
+    assert_eq!(backup.wait().unwrap().code(), Some(130));
+    assert!(namespace.get("multigresbackup", "now").await.is_some());
 }
 
 #[tokio::test]

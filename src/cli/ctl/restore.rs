@@ -1,11 +1,11 @@
 //! `restore`: writes the manifest of a new cluster that is restored from a backup.
 
-use std::fs::OpenOptions;
-use std::io::ErrorKind;
+use std::fs::{self, File};
+use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use k8s_openapi::jiff::Timestamp;
 use kube::{Resource, ResourceExt};
@@ -102,15 +102,23 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Writes a manifest to a new file. An existing one, which may have been edited, is kept.
+/// Writes a manifest to a new file. An existing file is kept, because it may have been edited. This is an error unless
+/// it has the same content, as after a run without `--yes`.
 fn write_new(file: &Path, manifest: Value) -> anyhow::Result<()> {
-    let mut out = match OpenOptions::new().write(true).create_new(true).open(file) {
+    let mut text = Vec::new();
+    yaml::write(&[manifest], &mut text)?;
+    match File::create_new(file) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-            bail!("{} exists already; delete it, or name another file with --output", file.display())
+            let is_same = fs::read(file).is_ok_and(|existing| existing == text);
+            ensure!(
+                is_same,
+                "{} exists already; delete it, or name another file with --output",
+                file.display()
+            );
+            Ok(())
         }
-        out => out.with_context(|| file.display().to_string())?,
-    };
-    Ok(yaml::write(&[manifest], &mut out)?)
+        out => out.and_then(|mut out| out.write_all(&text)).with_context(|| file.display().to_string()),
+    }
 }
 
 /// The manifest of a cluster like the old one, but with only the restored database.

@@ -6,11 +6,13 @@ use std::process::Stdio;
 
 use anyhow::{Context, ensure};
 use testbed::Plugin;
+use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
+use tokio::time::timeout;
 
 use super::failover::{another_primary, primary};
 use crate::bench::Bench;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, PATIENCE};
 use crate::episode::Episode;
 
 pub async fn kubectl_multigres_manages_a_database(bench: &mut Bench) -> anyhow::Result<()> {
@@ -30,6 +32,8 @@ pub async fn kubectl_multigres_manages_a_database(bench: &mut Bench) -> anyhow::
         ensure!(logs.contains(container), "{container:?} is not in {logs}");
     }
 
+    logs_are_followed(cluster, &plugin, &target).await?;
+
     let output = run(cluster, &plugin, &["backup", &target, "--type", "differential"]).await?;
     ensure!(output.contains(" MiB, from "), "{output}");
 
@@ -46,6 +50,23 @@ pub async fn kubectl_multigres_manages_a_database(bench: &mut Bench) -> anyhow::
     ensure!(output.contains(" takes writes"), "{output}");
     another_primary(cluster, &former).await?;
     episode.end(cluster).await
+}
+
+/// `logs --follow` prints a line that PostgreSQL logs after the command has started.
+async fn logs_are_followed(cluster: &Cluster, plugin: &Plugin, target: &str) -> anyhow::Result<()> {
+    const MARK: &str = "logged while following";
+    let command =
+        plugin.command(["logs", "-n", cluster.manifest.namespace, target, "--tail", "1", "--follow"])?;
+    let mut logs = Command::from(command).stdout(Stdio::piped()).kill_on_drop(true).spawn()?;
+    let mut lines = BufReader::new(logs.stdout.take().context("the command has no output")?).lines();
+    let printed = async {
+        lines.next_line().await?;
+        let raise = format!("do 'begin raise log ''{MARK}''; end'");
+        cluster.local_sql(&primary(cluster).await?, &raise).await?;
+        while !lines.next_line().await?.context("the command has ended")?.contains(MARK) {}
+        anyhow::Ok(())
+    };
+    timeout(PATIENCE, printed).await.context("logs --follow does not print a new line")?
 }
 
 /// Runs a command in the cluster's namespace, and adds it to the report.
