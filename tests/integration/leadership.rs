@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use k8s_openapi::jiff::Timestamp;
 use kube::Client;
 use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
 use testbed::audit::{AuditEntry, Marker};
 use testbed::{Network, Options, ProcessGroup, Proxy};
+use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 use crate::installation::{Installation, NAMESPACE, Namespace, OPERATOR, Ports, eventually, until_ended};
@@ -32,6 +34,17 @@ pub async fn edit(client: &Client, namespace: &str) {
     let deployments: Api<k8s_openapi::api::apps::v1::Deployment> = Api::namespaced(client.clone(), namespace);
     let patch = Patch::Merge(json!({ "spec": { "replicas": 3 } }));
     deployments.patch(EDITED, &PatchParams::default(), &patch).await.unwrap();
+}
+
+/// Edits the Deployment until the task is aborted, so that the leader always has something to write.
+fn edit_continuously(namespace: &Namespace<'_>) -> JoinHandle<()> {
+    let (client, name) = (namespace.client(), namespace.name.clone());
+    tokio::spawn(async move {
+        loop {
+            edit(&client, &name).await;
+            sleep(Duration::from_millis(300)).await;
+        }
+    })
 }
 
 /// Waits until the edit is reverted.
@@ -94,25 +107,24 @@ async fn an_operator_that_lost_its_lease_ends_without_further_writes() {
     let namespace = installation.namespace("stolen").await;
     namespace.apply(SMALL).await.unwrap();
     converged(&namespace, "small").await;
-    let (pid, identity) = (installation.operator_pid().unwrap(), holder(&installation).await);
+    let pid = installation.operator_pid().unwrap();
+    let marker = installation.control_plane.audit_log().marker().unwrap();
+    let edits = edit_continuously(&namespace);
+    let writes = || async { writes_by_leader(&installation, marker).into_values().next() };
+    eventually("the leader reverts an edit", writes).await.unwrap();
+
     let stolen = json!({ "spec": { "holderIdentity": "somebody" } }).to_string();
     let steal = ["-n", NAMESPACE, "patch", "lease", "multigres-operator", "--type=merge", "-p", &stolen];
     installation.control_plane.kubectl().must(steal).await.unwrap();
-    let begun = Instant::now();
+    let deadline = Timestamp::now() + LEASE_DURATION;
     until_ended(pid).await.unwrap();
-    assert!(begun.elapsed() < LEASE_DURATION * 3, "{:?}", begun.elapsed());
+    edits.abort();
     assert_eq!(holder(&installation).await, "somebody");
     let logged = std::fs::read_to_string(installation.log()).unwrap();
     assert!(logged.contains("was taken by") && logged.contains("somebody"), "{logged}");
-
-    let marker = installation.control_plane.audit_log().marker().unwrap();
-    edit(&installation.control_plane.client(), &namespace.name).await;
-    // This does not wait for an event. It checks that nothing is written while there is no leader.
-    sleep(Duration::from_secs(5)).await;
-    let entries = installation.control_plane.audit_log().writes_since(marker, OPERATOR).unwrap();
-    assert!(!entries.iter().any(|entry| entry.user_agent.contains(&identity)), "{entries:#?}");
-    let deployment = namespace.get("deployment", EDITED).await.unwrap();
-    assert_eq!(deployment.pointer("/spec/replicas"), Some(&3.into()));
+    let mut late = writes().await.unwrap();
+    late.retain(|write| write.stage_timestamp.parse::<Timestamp>().unwrap() > deadline);
+    assert!(late.is_empty(), "{late:#?}");
 }
 
 #[tokio::test]
@@ -125,17 +137,8 @@ async fn a_standby_takes_over_if_the_leader_loses_the_api_server() {
     let standby = Standby::start(&installation, installation.operator_kubeconfig()).await;
     assert!(standby.is_ready().await);
 
-    // Continuous edits ensure that the leader always has something to write.
     let marker = installation.control_plane.audit_log().marker().unwrap();
-    let edits = tokio::spawn({
-        let (client, name) = (installation.control_plane.client(), namespace.name.clone());
-        async move {
-            loop {
-                edit(&client, &name).await;
-                sleep(Duration::from_millis(300)).await;
-            }
-        }
-    });
+    let edits = edit_continuously(&namespace);
     put_back(&namespace).await;
     let pid = installation.operator_pid().unwrap();
     proxy.set(Network::Refuse);
