@@ -22,6 +22,7 @@ use proptest::strategy::{BoxedStrategy, Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 use serde_json::{Value, json};
 
+use crate::answers::Answer;
 use crate::installation::{Installation, Namespace};
 use crate::rules::passed_on::REFUSED_BY_API_SERVER;
 use crate::rules::reasons;
@@ -33,6 +34,9 @@ const CLUSTERS: usize = 500;
 const FURTHER: usize = 20_000;
 /// Number of objects that are sent at the same time.
 const AT_ONCE: usize = 8;
+/// Part of the error if a webhook did not answer in time, and the number of attempts in this case.
+const LATE: &str = "failed calling webhook";
+const TRIES: usize = 10;
 
 /// Rules, and a part of the field that each of them checks. Without one of these rules, admission would allow
 /// clusters that do not run. The test finds such a cluster for each rule.
@@ -107,10 +111,18 @@ impl<'n> Trial<'n> {
     /// refuse it, too.
     async fn find_needed_rule(&self, cluster: Value, missed: &mut BTreeSet<(&'static str, &'static str)>) {
         if let Some(rule) = needed_rule(&cluster).filter(|rule| missed.contains(rule))
-            && !self.problems(&all_objects(cluster)).await.is_empty()
+            && Self::in_namespace(self.namespace).is_refused_by_kubernetes(cluster).await
         {
             missed.remove(&rule);
         }
+    }
+
+    /// True if the built-in objects of a cluster have a problem. Its children do not count, because admission
+    /// refuses them for the same reason as the cluster.
+    async fn is_refused_by_kubernetes(&self, cluster: Value) -> bool {
+        let mut manifests = all_objects(cluster);
+        manifests.retain(|manifest| !manifest.resource.group.ends_with("multigres.com"));
+        !self.problems(&manifests).await.is_empty()
     }
 
     async fn of_object(&self, manifest: &Manifest) -> Option<String> {
@@ -147,8 +159,7 @@ impl<'n> Trial<'n> {
 /// Repeats a request until the API server has a verdict about the object. On a busy machine, its call of a webhook
 /// may time out.
 async fn with_retries<T, F: Future<Output = kube::Result<T>>>(ask: impl Fn() -> F) -> kube::Result<T> {
-    const TRIES: usize = 10;
-    let is_late = |error: &kube::Error| error.to_string().contains("failed calling webhook");
+    let is_late = |error: &kube::Error| error.to_string().contains(LATE);
     for _ in 1..TRIES {
         match ask().await {
             Err(error) if is_late(&error) => {}
@@ -156,6 +167,18 @@ async fn with_retries<T, F: Future<Output = kube::Result<T>>>(ask: impl Fn() -> 
         }
     }
     ask().await
+}
+
+/// Creates a cluster as a dry run, with retries like [`with_retries`].
+async fn review(namespace: &Namespace<'_>, cluster: &Value) -> Answer {
+    let clusters = namespace.clusters().dry_run();
+    for _ in 1..TRIES {
+        let answer = clusters.create(cluster).await;
+        if answer.is_allowed() || !answer.message().contains(LATE) {
+            return answer;
+        }
+    }
+    clusters.create(cluster).await
 }
 
 /// A pod as a controller creates it from a template, without references to objects that must already exist.
@@ -196,7 +219,7 @@ async fn the_api_server_stores_objects_of_admitted_clusters_unchanged() {
     let mut missed = NEEDED.iter().copied().collect::<BTreeSet<_>>();
     while admitted < clusters() {
         let cluster = generated.next();
-        let answer = namespace.clusters().dry_run().create(&cluster).await;
+        let answer = review(&namespace, &cluster).await;
         if !answer.is_allowed() {
             assert!(answer.code == 422, "{} {:#}", answer.code, answer.body);
             refused += 1;
@@ -284,9 +307,6 @@ async fn the_api_server_rejects_objects_of_refused_clusters() {
         let answer = namespace.clusters().dry_run().create(&cluster).await;
         assert_eq!(answer.code, 422, "{index}: {:#}", answer.body);
         cluster["metadata"]["namespace"] = namespace.name.as_str().into();
-        let mut manifests = all_objects(cluster);
-        // Admission would refuse the children for the same reason.
-        manifests.retain(|manifest| !manifest.resource.group.ends_with("multigres.com"));
-        assert!(!trial.problems(&manifests).await.is_empty(), "{index}: an API server takes it");
+        assert!(trial.is_refused_by_kubernetes(cluster).await, "{index}: an API server takes it");
     }
 }
