@@ -169,6 +169,21 @@ fn every_reason_of_a_stalled_cluster_has_an_alert() {
     assert!(stalled.is_empty(), "add to Reason::is_lasting: {stalled:?}");
 }
 
+#[test]
+#[ignore = "reads what the other tests left: run by make test"]
+fn a_terminating_namespace_causes_no_warning() {
+    const TERMINATING: &str = "because it is being terminated";
+    let mut warnings = BTreeSet::new();
+    for log in logs(Path::new(EVIDENCE), "operator").unwrap() {
+        let text = fs::read_to_string(&log).unwrap();
+        warnings.extend(text.lines().filter(|line| line.contains("WARN")).map(str::to_owned));
+    }
+    let events = requests().into_iter().filter(|entry| entry.request["type"] == "Warning");
+    warnings.extend(events.map(|event| event.request["note"].to_string()));
+    warnings.retain(|warning| warning.contains(TERMINATING));
+    assert!(warnings.is_empty(), "{warnings:#?}");
+}
+
 /// True for a request with text for users: an Event or a status.
 fn is_for_users(entry: &AuditEntry) -> bool {
     !entry.request.is_null() && entry.resource != "secrets"

@@ -69,7 +69,7 @@ async fn few_statuses_are_written_for_a_new_cluster() {
     assert!(requests.len() <= MOST + OBJECTS * periods, "{} statuses: {requests:#?}", requests.len());
 }
 
-/// The operator does not read Secrets either.
+/// The operator does not read or list objects either.
 #[tokio::test]
 async fn a_converged_cluster_causes_no_writes() {
     const QUIET: Duration = Duration::from_mins(1);
@@ -90,7 +90,6 @@ async fn a_converged_cluster_causes_no_writes() {
         tokio::time::sleep(QUIET).await;
         let mut here = audit.since(marker).unwrap();
         here.retain(|entry| entry.namespace == namespace.name && entry.user == OPERATOR);
-        here.retain(|entry| entry.is_write() || entry.resource == "secrets");
         if here.is_empty() {
             return;
         }

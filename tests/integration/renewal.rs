@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use testbed::Options;
 use testbed::pki::Authority;
 
-use crate::installation::{Installation, Namespace};
+use crate::installation::{Installation, Namespace, eventually};
 use crate::samples::SMALL;
 
 const CELL: &str = "small-a";
@@ -52,4 +52,7 @@ async fn secrets_changed_while_the_operator_was_down_are_noticed() {
     // Without a topology client, the StatefulSets follow only with the next event.
     let is_noticed = |shard: &Value| shard["status"]["bucketCredentials"]["renewed"].is_string();
     namespace.until("multishard", SHARD, "the new credentials were read", is_noticed).await;
+    let events = ["get", "events", "--field-selector", "reason=CredentialsChanged"];
+    let is_published = || async { namespace.must(&events).await.contains("bucket").then_some(()) };
+    eventually("an Event names the Secret", is_published).await.unwrap();
 }

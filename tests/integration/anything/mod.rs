@@ -45,9 +45,10 @@ const ROUND: usize = 20;
 const AT_ONCE: usize = 4;
 /// Longest time until a round has converged. Only a failing round takes so long.
 const PATIENCE: Duration = Duration::from_mins(4);
-/// A round has converged after this time without a write. Several such periods with writes may come first.
-const QUIET: Duration = Duration::from_secs(4);
-const WINDOWS: usize = 15;
+/// A round has converged after this time without a write. It is longer than the interval of the operator's
+/// polls. Several such periods with writes may come first.
+const QUIET: Duration = Duration::from_secs(12);
+const WINDOWS: usize = 12;
 const REGRESSIONS: &str = include_str!("regressions.txt");
 
 #[tokio::test]

@@ -68,5 +68,6 @@ async fn namespaces_with_clusters_can_be_deleted() {
     requests.delete(&path(CLUSTERS, "goes-3", "any"), "Foreground").await;
     let orphaned = requests.delete(&path(CLUSTERS, "goes-4", "any"), "Orphan").await;
     assert_eq!(orphaned.0, 200, "{}", orphaned.1);
-    assert_eq!(delete_all(&requests, &namespaces, rand::random()).await, COUNT);
+    let seed = rand::random();
+    assert_eq!(delete_all(&requests, &namespaces, seed).await, COUNT, "seed {seed:016x}");
 }

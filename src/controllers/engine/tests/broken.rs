@@ -51,7 +51,7 @@ impl Topology for Silent {
 #[tokio::test(start_paused = true)]
 async fn a_namespace_with_broken_clusters_delays_no_other() {
     let server = Server::default();
-    for number in 0..40 {
+    for number in 0..100 {
         let broken = external("broken", &format!("broken-{number}"), "silent:2379");
         server.create("multigresclusters", broken);
     }
