@@ -122,7 +122,8 @@ pub async fn the_archive_stops_growing(bench: &mut Bench) -> anyhow::Result<()> 
             ended(cluster, &request(cluster, &format!("round-{round}"), json!({"type": "full"})).await?)
                 .await?;
         ensure!(record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete), "{record:?}");
-        let left = expired(cluster, &part(&record)?).await?;
+        until_only_backup(cluster, &part(&record)?).await?;
+        let left = archived_segments(cluster).await?;
         segments.push((left, began.elapsed()));
         cluster.report.note(&format!("round {round} of {rounds}: {left} segments in the archive"));
     }
@@ -310,8 +311,8 @@ async fn write_log(cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Waits until only one full backup is left, and returns the number of WAL segments in the archive.
-async fn expired(cluster: &Cluster, part: &ShardBackup) -> anyhow::Result<usize> {
+/// Waits until all backups except this one have expired.
+pub async fn until_only_backup(cluster: &Cluster, part: &ShardBackup) -> anyhow::Result<()> {
     let alone = async {
         loop {
             let info = info(cluster).await?;
@@ -322,7 +323,11 @@ async fn expired(cluster: &Cluster, part: &ShardBackup) -> anyhow::Result<usize>
             sleep(INTERVAL).await;
         }
     };
-    timeout(PATIENCE, alone).await.context("older backups are not expired")??;
+    timeout(PATIENCE, alone).await.context("older backups are not expired")?
+}
+
+/// Number of WAL segments in the archive.
+async fn archived_segments(cluster: &Cluster) -> anyhow::Result<usize> {
     let pod = cluster.see().await?.standby().context("there is a standby")?;
     let count = format!("find {ARCHIVE} -type f -name '0000*-*' | wc -l");
     Ok(cluster.exec(&pod, &["sh", "-c", &count]).await?.trim().parse()?)

@@ -13,6 +13,7 @@ use testbed::Node;
 use tokio::time::{sleep, timeout};
 
 use super::backups::{ended, part, request};
+use super::failover::primary;
 use crate::bench::{Bench, operator_is_scaled};
 use crate::cluster::{Cluster, INTERVAL, PATIENCE, Seen};
 use crate::episode::Episode;
@@ -52,6 +53,7 @@ async fn are_renewed(cluster: &Cluster, node: &Node) -> anyhow::Result<()> {
 
     let second = presented(cluster, &secret).await?;
     ensure!(second.remaining(SystemTime::now()) > Duration::ZERO, "the certificate was not renewed");
+    cluster.exec(&primary(cluster).await?, &["sh", "-c", &presents_short_lived()]).await?;
     let name = request(cluster, "by-renewed-certificates", json!({"type": "full"})).await?;
     let record = ended(cluster, &name).await?;
     ensure!(record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete), "{record:?}");
@@ -59,6 +61,13 @@ async fn are_renewed(cluster: &Cluster, node: &Node) -> anyhow::Result<()> {
     let (before, after) = (restarts(&seen), restarts(&cluster.see().await?));
     ensure!(before == after, "containers were restarted: {before:?}, {after:?}");
     episode.end(cluster).await
+}
+
+/// A command that succeeds if the pgBackRest server of a pod presents one of the new certificates. The one with which
+/// it has started is still valid, so a backup alone does not prove that.
+fn presents_short_lived() -> String {
+    let presented = "openssl s_client -connect 127.0.0.1:8432 </dev/null 2>/dev/null";
+    format!("{presented} | openssl x509 -noout -checkend {} | grep 'will expire'", LIFETIME.as_secs())
 }
 
 /// Changes the Deployment of the operator, and waits until its pods are replaced.

@@ -14,7 +14,7 @@ use testbed::pki::Authority;
 use testbed::{Kubectl, Node};
 use tokio::time::{sleep, timeout};
 
-use super::backups::{ended, newest_backup, part, request, set_backup};
+use super::backups::{ended, newest_backup, part, request, set_backup, until_only_backup};
 use super::failover::primary;
 use crate::bench::Bench;
 use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, Seen};
@@ -128,14 +128,37 @@ pub async fn every_target_is_restored(bench: &mut Bench) -> anyhow::Result<()> {
 
 /// Checks that a restored database has exactly the first rows, and deletes its cluster. Its backups stay in the
 /// bucket.
-async fn has_first_rows(node: &Node, report: &Report, manifest: Manifest, rows: usize) -> anyhow::Result<()> {
+async fn has_first_rows(
+    node: &Node,
+    report: &Report,
+    mut manifest: Manifest,
+    rows: usize,
+) -> anyhow::Result<()> {
+    // Drills would only slow down the node.
+    manifest.text = manifest.text.split_inclusive('\n').filter(|line| !line.contains("drill:")).collect();
     let restored = Cluster::serving(node, report, manifest).await?;
     let name = restored.manifest.cluster;
     let kept = "select count(*), max(number) from steps";
     let kept = restored.local_sql(&primary(&restored).await?, kept).await?;
     ensure!(has_words(&kept, &[rows, rows]), "{name}: not the first {rows} rows: {kept}");
     report.note(&format!("{name}: the first {rows} rows, and no other"));
+    if name == "latest" {
+        standby_backs_up_to_bucket(&restored).await?;
+    }
     restored.show(&["delete", "multigrescluster", name]).await.map(drop)
+}
+
+/// A standby takes a full backup into the bucket, and the older one expires.
+async fn standby_backs_up_to_bucket(cluster: &Cluster) -> anyhow::Result<()> {
+    cluster.settled().await?;
+    let patch = r#"{"spec": {"backup": {"retention": {"full": 1}}}}"#;
+    cluster
+        .show(&["patch", "multigrescluster", cluster.manifest.cluster, "--type=merge", "-p", patch])
+        .await?;
+    let record = ended(cluster, &request(cluster, "into-the-bucket", json!({"type": "full"})).await?).await?;
+    ensure!(record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete), "{record:?}");
+    ensure!(!part(&record)?.from_primary, "not from a standby: {record:?}");
+    until_only_backup(cluster, &part(&record)?).await
 }
 
 /// Deletes the pod of a restore after it has restored the data. The next pod must not restore it again.
@@ -239,8 +262,8 @@ async fn drills_detect_damage(node: &Node, cluster: &Cluster) -> anyhow::Result<
     let passed = drill(cluster, "passed", |drill| drill.result == DrillResult::Passed).await?;
     cluster.report.note(&format!("a drill passed in {} s", passed.seconds));
     let damage = format!(
-        "find {BUCKET} -path '*/backup/multigres/*' -type f -size +64k | while read -r file; do \
-         dd if=/dev/urandom of=\"$file\" bs=1k seek=8 count=8 conv=notrunc status=none && echo \"$file\"; done"
+        "find {BUCKET} -path '*/backup/multigres/*' -type f -size +64k ! -name '*.manifest*' | \
+         while read -r file; do dd if=/dev/urandom of=\"$file\" bs=1k seek=8 count=8 conv=notrunc status=none && echo \"$file\"; done"
     );
     let damaged = cluster.kubectl(&["exec", "s3", "--", "sh", "-c", &damage]).await?;
     cluster.report.command("kubectl exec s3 -- dd if=/dev/urandom of=…   # files of the backup", &damaged);
