@@ -23,6 +23,8 @@ use crate::reviews::Reviews;
 
 /// Image of this build, beside that of the earlier one.
 const NEW_IMAGE: &str = "localhost/multigres/multigres-operator:new";
+/// A location of backups for the reviewed cluster. Operators from before the schedules need it: see UPGRADING.md.
+const BACKUP: &str = "  backup: {s3: {bucket: backups, region: eu-central-1}}\n";
 /// Time in which the operator would have started to replace pods.
 const QUIET: Duration = Duration::from_secs(10);
 
@@ -37,21 +39,21 @@ pub async fn the_operator_is_upgraded_and_downgraded(bench: &mut Bench) -> anyho
     let earlier = earlier_build().context("only `make upgrade FROM=COMMIT` runs this")?;
     // After a failed attempt, the new build may still run.
     let manifests = ["manifests", "--image", OPERATOR_IMAGE];
-    apply(&bench.node.kubectl(), &bench.report, &earlier, &manifests, &[]).await?;
+    apply(&bench.node.kubectl(), &bench.report, &earlier, &manifests).await?;
     are_replaced(&bench.node, &bench.report).await?;
     let (cluster, node) = bench.cluster().await?;
     let (kubectl, report) = (node.kubectl(), &cluster.report);
     node.load(vec![Image::operator(OPERATOR.into()).tagged("new")]).await?;
-    let reviews = Reviews::start(node.client(), &cluster.manifest.text)?;
+    let reviews = Reviews::start(node.client(), &format!("{}{BACKUP}", cluster.manifest.text))?;
     reviews.advance(SOME).await?;
     let new = Path::new(OPERATOR);
-    apply(&kubectl, report, new, &["crds"], &["--server-side", "--force-conflicts"]).await?;
+    apply(&kubectl, report, new, &["crds"]).await?;
     for (what, binary, image) in
         [("upgraded", new, NEW_IMAGE), ("taken back to the earlier build", earlier.as_path(), OPERATOR_IMAGE)]
     {
         let before = pods(cluster).await?;
         let episode = Episode::begin(cluster, &format!("the operator {what}")).disrupting_none();
-        apply(&kubectl, report, binary, &["manifests", "--image", image], &[]).await?;
+        apply(&kubectl, report, binary, &["manifests", "--image", image]).await?;
         are_replaced(node, report).await?;
         is_reconciled(cluster).await?;
         sleep(QUIET).await;
@@ -71,15 +73,9 @@ pub async fn the_operator_is_upgraded_and_downgraded(bench: &mut Bench) -> anyho
 }
 
 /// Applies manifests that a build of the operator prints.
-async fn apply(
-    kubectl: &Kubectl,
-    report: &Report,
-    binary: &Path,
-    printed: &[&str],
-    options: &[&str],
-) -> anyhow::Result<()> {
-    let apply = [&["apply", "-f", "-"], options].concat();
-    let applied = kubectl.must_with_stdin(&apply, &output(binary, printed)?).await?;
+async fn apply(kubectl: &Kubectl, report: &Report, binary: &Path, printed: &[&str]) -> anyhow::Result<()> {
+    let apply = ["apply", "--server-side", "--force-conflicts", "-f", "-"];
+    let applied = kubectl.must_with_stdin(apply, &output(binary, printed)?).await?;
     report.command(
         &format!("multigres-operator {} | kubectl {}", printed.join(" "), apply.join(" ")),
         &applied,
