@@ -20,16 +20,17 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{env, fs};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use clap::Parser;
 use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt, stream};
+use k8s_openapi::api::apps::v1::Deployment;
 use kube::Client;
 use kube::api::{Api, ApiResource, Patch, PatchParams, PostParams};
 use kube::runtime::wait::await_condition;
 use multigres_crds::kind::Kind;
 use multigres_crds::v1alpha1::MultigresCluster;
-use multigres_crds::with_type;
+use multigres_crds::{names, with_type};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 use testbed::Options;
@@ -45,9 +46,9 @@ const NAMESPACES: usize = 10;
 /// Number of clusters that are created at the same time.
 const AT_ONCE: usize = 16;
 const PATIENCE: Duration = Duration::from_mins(30);
-/// Time without a write after which the operator is idle. Within this time, the allocator also returns freed
+/// Time without a request after which the operator is idle. Within this time, the allocator also returns freed
 /// memory.
-const QUIET: Duration = Duration::from_secs(10);
+const QUIET: Duration = Duration::from_secs(12);
 /// Replaces [`QUIET`] and [`COUNTED`] in a test, which measures nothing.
 const BRIEFLY: Duration = Duration::from_secs(1);
 const INTERVAL: Duration = Duration::from_millis(200);
@@ -61,9 +62,12 @@ const PROGRAM: &str = "multigres-operator";
 const LISTED: f64 = 0.1;
 /// Metric of the time that the API server spent on the allocation of Service addresses, in seconds.
 const ALLOCATION: &str = "kube_apiserver_clusterip_allocator_allocation_duration_seconds_sum";
+const MIB: f64 = 1024.0 * 1024.0;
 const SAMPLE: &str = "tests/samples/two-cells.yaml";
-/// Fields of a status that name a pod, or depend on generated passwords and certificates.
-const IGNORED: [&str; 4] = ["primary", "digest", "renewed", "passwordVersion"];
+/// The first cell of the sample.
+const CELL: &str = "us-east-1";
+/// Fields of a status that name a pod, depend on generated passwords and certificates, or may be reworded.
+const IGNORED: [&str; 5] = ["primary", "digest", "renewed", "passwordVersion", "message"];
 
 /// Measures the creation of many clusters
 #[derive(Parser)]
@@ -80,7 +84,10 @@ struct Args {
     /// Another operator, which is measured alternately with this one
     #[arg(long, value_name = "BINARY")]
     compare: Option<PathBuf>,
-    /// File for the final statuses
+    /// Number of turns of a comparison
+    #[arg(long, default_value_t = 2)]
+    turns: usize,
+    /// File for the final statuses; nothing is measured at rest then
     #[arg(long, value_name = "FILE", hide = true)]
     statuses: Option<PathBuf>,
 }
@@ -91,13 +98,13 @@ impl Args {
         Options { controllers: self.pods, fake_nodes, ..Options::default() }
     }
 
-    /// Measures both operators twice, and compares the final statuses.
+    /// Measures both operators in turns, and compares the final statuses.
     fn in_turns(&self, other: &Path) -> anyhow::Result<()> {
-        let this = Path::new(env!("CARGO_BIN_EXE_multigres-operator"));
+        let this = PathBuf::from(binary().get_program());
         let mut differences = Vec::new();
-        for _ in 0..2 {
+        for _ in 0..self.turns {
             let statuses = self.measure(other)?;
-            differences.extend(statuses.differences(&self.measure(this)?));
+            differences.extend(statuses.differences(&self.measure(&this)?));
         }
         println!("\n## Differences between the final statuses: {}\n", differences.len());
         for difference in &differences {
@@ -130,64 +137,70 @@ async fn main() -> anyhow::Result<()> {
     let (clusters, quiet, counted) =
         if args.bench { (args.clusters, QUIET, COUNTED) } else { (3, BRIEFLY, BRIEFLY) };
     let installation = Installation::start(args.options()).await?;
-    let kubectl = installation.control_plane.kubectl();
+    let (client, audit) = (installation.control_plane.client(), installation.control_plane.audit_log());
     for index in 0..NAMESPACES {
-        kubectl.must(["create", "namespace", &namespace(index)]).await?;
+        installation.control_plane.kubectl().must(["create", "namespace", &namespace(index)]).await?;
     }
-    let audit = installation.control_plane.audit_log();
-    let (marker, before, began) = (audit.marker()?, usage_by_program(&installation)?, Instant::now());
-    let client = installation.control_plane.client();
-    stream::iter(0..clusters)
-        .map(|index| create(&client, index))
-        .buffer_unordered(AT_ONCE)
-        .try_collect::<()>()
-        .await?;
-    let admitted = began.elapsed();
-    let reconciled = timeout(PATIENCE, edit(&client)).await.context("an edit is not reconciled")??;
-    println!("an edit in the meantime was reconciled after {reconciled:.1?}");
-    let expected = expected(clusters)?;
-    timeout(PATIENCE, until_made(&client, &expected)).await.context("not everything is made")??;
-    println!("{clusters} clusters: admitted after {admitted:.1?}, made after {:.1?}", began.elapsed());
-    if args.pods {
-        timeout(PATIENCE, until_converged(&client, clusters)).await.context("not everything is ready")??;
-        println!("ready after {:.1?}", began.elapsed());
-    }
-    let allocating = allocating(&client).await? / began.elapsed().as_secs_f64();
-    println!("addresses of Services were allocated {:.0} % of the time\n", allocating * 100.0);
+    let (marker, before) = (audit.marker()?, usage_by_program(&installation)?);
+    while_running(&installation, start_clusters(&client, clusters, args.pods)).await?;
+    while_running(&installation, until_quiet(&audit, quiet)).await?;
+    print_requests(&audit.since(marker)?, clusters);
 
-    timeout(PATIENCE, until_quiet(&audit, quiet)).await.context("the operator does not come to rest")??;
-    println!("| program | CPU s | memory at rest, MB | at most |\n|---|--:|--:|--:|");
+    println!("\n| program | CPU s | memory at rest, MiB | at most |\n|---|--:|--:|--:|");
     for (program, after) in usage_by_program(&installation)? {
         print_usage(&program, after, before.get(&program).map_or(Duration::ZERO, |before| before.cpu));
     }
-    let requests = requests(&audit.since(marker)?);
-    print_rest(
-        &installation,
-        before.get(PROGRAM).context("the operator was not measured")?,
-        clusters,
-        counted,
-    )
-    .await?;
-
-    // A restarted operator lists all objects at once.
-    installation.stop_operator();
-    installation.start_operator().await?;
-    timeout(PATIENCE, until_quiet(&audit, quiet)).await.context("the operator does not come to rest")??;
-    let pid = installation.operator_pid().context("it does not run")?;
-    print_usage("the operator, started anew", Usage::of(pid)?, Duration::ZERO);
-    let kinds = Kind::ALL.map(|kind| with_type!(kind, K => ApiResource::erase::<K>(&())));
-    let statuses = Statuses::read(&client, &kinds, &IGNORED).await?;
     if let Some(file) = &args.statuses {
-        fs::write(file, serde_json::to_string(&statuses)?)?;
+        let kinds = Kind::ALL.map(|kind| with_type!(kind, K => ApiResource::erase::<K>(&())));
+        let statuses = Statuses::read(&client, &kinds, &IGNORED).await?;
+        return Ok(fs::write(file, serde_json::to_string(&statuses)?)?);
     }
+    let before = before.get(PROGRAM).context("the operator was not measured")?;
+    print_rest(&installation, before, clusters, counted).await?;
+    print_restart(&installation, quiet).await
+}
 
-    println!("\n| client | request | for each cluster |\n|---|---|--:|");
-    for ((client, request), count) in requests {
-        let each = count as f64 / clusters as f64;
-        if each >= LISTED {
-            println!("| {client} | {request} | {each:.2} |");
+/// Waits for a step. Fails if it takes too long, or if the operator ends in the meantime.
+async fn while_running(
+    installation: &Installation,
+    step: impl Future<Output = anyhow::Result<()>>,
+) -> anyhow::Result<()> {
+    let ended = async {
+        while installation.operator_runs() {
+            sleep(INTERVAL).await;
         }
+    };
+    tokio::select! {
+        done = timeout(PATIENCE, step) => done.context("the operator does not finish")?,
+        () = ended => bail!("the operator has ended; see {}", installation.log().display()),
     }
+}
+
+/// Creates the clusters, and prints the times until their objects exist and their pods are ready.
+async fn start_clusters(client: &Client, clusters: usize, pods: bool) -> anyhow::Result<()> {
+    let (expected, began) = (expected(clusters)?, Instant::now());
+    let created = stream::iter(0..clusters).map(|index| create(client, index));
+    created.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
+    println!("{clusters} clusters were admitted after {:.1?}", began.elapsed());
+    println!("an edit in the meantime took effect after {:.1?}", edit(client).await?);
+    until_made(client, &expected).await?;
+    println!("all objects existed after {:.1?}", began.elapsed());
+    if pods {
+        until_converged(client, clusters).await?;
+        println!("all clusters were ready after {:.1?}", began.elapsed());
+    }
+    println!("the API server allocated addresses of Services for {:.1} s", allocating(client).await?);
+    Ok(())
+}
+
+/// Restarts the operator, which then lists all objects at once and compares each of them. Prints its usage.
+async fn print_restart(installation: &Installation, quiet: Duration) -> anyhow::Result<()> {
+    // The operator releases its Lease, so the next one leads at once.
+    installation.end_operator().await?;
+    installation.start_operator().await?;
+    while_running(installation, until_quiet(&installation.control_plane.audit_log(), quiet)).await?;
+    println!("\n| after a restart | CPU s | memory at rest, MiB | at most |\n|---|--:|--:|--:|");
+    print_usage(PROGRAM, Usage::of(installation.operator_pid().context("it does not run")?)?, Duration::ZERO);
     Ok(())
 }
 
@@ -202,8 +215,8 @@ fn print_usage(program: &str, usage: Usage, before: Duration) {
     let cpu = usage.cpu.saturating_sub(before).as_secs_f64();
     println!(
         "| {program} | {cpu:.1} | {:.0} | {:.0} |",
-        usage.resident as f64 / 1e6,
-        usage.peak as f64 / 1e6
+        usage.resident as f64 / MIB,
+        usage.peak as f64 / MIB
     );
 }
 
@@ -274,16 +287,28 @@ async fn review_cpu(
     Ok(taken.as_secs_f64() / reviews as f64)
 }
 
-/// Number of requests of each kind, by client.
-fn requests(entries: &[AuditEntry]) -> BTreeMap<(String, String), usize> {
-    let mut requests = BTreeMap::new();
-    for entry in entries {
-        let client = entry.user.rsplit(':').next().unwrap_or_default().to_owned();
+/// Prints the requests for each cluster, by client and by kind of request.
+fn print_requests(entries: &[AuditEntry], clusters: usize) {
+    let mut requests: BTreeMap<(&str, String), usize> = BTreeMap::new();
+    for entry in entries.iter().filter(|entry| is_work(entry)) {
+        let client = entry.user.rsplit(':').next().unwrap_or_default();
         let slash = if entry.subresource.is_empty() { "" } else { "/" };
         let request = format!("{} {}{slash}{} {}", entry.verb, entry.resource, entry.subresource, entry.code);
         *requests.entry((client, request)).or_default() += 1;
+        *requests.entry((client, "**all**".to_owned())).or_default() += 1;
     }
-    requests
+    println!("\n| client | request | for each cluster |\n|---|---|--:|");
+    for ((client, request), count) in requests {
+        let each = count as f64 / clusters as f64;
+        if each >= LISTED {
+            println!("| {client} | {request} | {each:.2} |");
+        }
+    }
+}
+
+/// True for all requests except watches and those for Leases, which depend on the time and not on the clusters.
+fn is_work(entry: &AuditEntry) -> bool {
+    entry.verb != "watch" && entry.resource != "leases"
 }
 
 fn namespace(index: usize) -> String {
@@ -307,24 +332,31 @@ async fn create(client: &Client, index: usize) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Edits the first cluster while the others start. Returns the time until the operator has reconciled the edit.
+/// Scales the gateways of the first cluster while the others start. Returns the time until their Deployment follows.
 async fn edit(client: &Client) -> anyhow::Result<Duration> {
-    let clusters: Api<MultigresCluster> = Api::namespaced(client.clone(), &namespace(0));
-    // This field affects none of the cluster's objects.
-    let patch = Patch::Merge(json!({ "spec": { "deletionProtection": true } }));
-    let generation = clusters.patch(&name(0), &PatchParams::default(), &patch).await?.metadata.generation;
-    let began = Instant::now();
-    let is_reconciled = |cluster: Option<&MultigresCluster>| {
-        let status = cluster.and_then(|cluster| cluster.status.as_ref());
-        status.is_some_and(|status| status.observed_generation >= generation)
+    let deployments: Api<Deployment> = Api::namespaced(client.clone(), &namespace(0));
+    let gateways = names::multigateway(&name(0), CELL);
+    let has = |replicas: i32| {
+        let is_scaled = move |found: Option<&Deployment>| {
+            found.and_then(|deployment| deployment.spec.as_ref()?.replicas) == Some(replicas)
+        };
+        await_condition(deployments.clone(), &gateways, is_scaled)
     };
-    await_condition(clusters, &name(0), is_reconciled).await?;
+    has(1).await?;
+    let path = "/spec/cells/templates/0/spec/multiGateway/replicas";
+    let patch =
+        Patch::<()>::Json(serde_json::from_value(json!([{"op": "replace", "path": path, "value": 2}]))?);
+    let clusters: Api<MultigresCluster> = Api::namespaced(client.clone(), &namespace(0));
+    clusters.patch(&name(0), &PatchParams::default(), &patch).await?;
+    let began = Instant::now();
+    has(2).await?;
     Ok(began.elapsed())
 }
 
 /// Expected number of objects of each kind, by the path of its list.
 fn expected(clusters: usize) -> anyhow::Result<BTreeMap<String, usize>> {
     let output = binary().args(["render", "-f", SAMPLE]).output()?;
+    ensure!(output.status.success(), "{output:?}");
     let mut expected = BTreeMap::new();
     for object in serde_saphyr::from_multiple::<Value>(&String::from_utf8(output.stdout)?)? {
         let (version, kind) = (
@@ -376,14 +408,17 @@ fn is_converged(cluster: Option<&MultigresCluster>) -> bool {
         && !has("Available", "False")
 }
 
-/// Waits until the operator has made no write for some time.
+/// Waits until the operator has neither read nor written an object for some time.
 async fn until_quiet(audit: &AuditLog, quiet: Duration) -> anyhow::Result<()> {
     loop {
         let marker = audit.marker()?;
         sleep(quiet).await;
-        let written = audit.writes_since(marker, OPERATOR)?;
-        // The leader always renews its Lease.
-        if written.iter().all(|entry| entry.resource == "leases") {
+        // Earlier versions poll Secrets and webhook configurations.
+        let is_polled = |entry: &AuditEntry| {
+            !entry.is_write() && (entry.resource == "secrets" || entry.resource.ends_with("configurations"))
+        };
+        let is_active = |entry: &AuditEntry| entry.user == OPERATOR && is_work(entry) && !is_polled(entry);
+        if !audit.since(marker)?.iter().any(is_active) {
             return Ok(());
         }
     }
