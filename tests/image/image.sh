@@ -50,11 +50,11 @@ buildah commit --quiet --rm "$container" localhost/debian
 rm -rf "$work/debian"
 
 say "make image"
-# DOCKER_HOST hides a running docker, so that buildah is used. The build uses the toolchain, the crates and the
-# target directory of this machine.
+# DOCKER_HOST hides a running docker, so that buildah is used. The build uses the toolchain, the crates, the
+# certificate authorities and the target directory of this machine.
 DOCKER_HOST=unix:///dev/null make image BUILDER=localhost/debian BASE=localhost/debian PROFILE="${PROFILE:-release}" \
     IMAGE_FLAGS="--volume $(rustc --print sysroot):/usr/local:ro --volume ${CARGO_HOME:-$HOME/.cargo}/registry:/root/.cargo/registry \
-        --volume $target:/src/target"
+        --volume /etc/ssl/certs:/etc/ssl/certs:ro --volume $target:/src/target"
 commit=$(git rev-parse --short=12 HEAD)
 expect user "$(setting .OCIv1.Config.User)" 65532:65532
 while read -r label value; do
