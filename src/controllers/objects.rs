@@ -3,7 +3,6 @@
 use k8s_openapi::api::core::v1::Pod;
 use kube::Resource;
 use kube::api::ApiResource;
-use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Component};
 
 use super::context::Context;
