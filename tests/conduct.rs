@@ -197,8 +197,10 @@ fn logs_events_and_conditions_contain_no_secret_values() {
     let values: BTreeSet<String> = secrets.flat_map(|entry| values_in(&entry.request)).collect();
     assert!(!values.is_empty(), "no audit log shows a Secret");
     let mut shown = BTreeSet::new();
-    for log in logs(Path::new(EVIDENCE), "operator").unwrap() {
-        let text = fs::read_to_string(&log).unwrap();
+    for log in ["operator", "component"].iter().flat_map(|writer| logs(Path::new(EVIDENCE), writer).unwrap())
+    {
+        let bytes = fs::read(&log).unwrap();
+        let text = String::from_utf8_lossy(&bytes);
         shown.extend(text.lines().filter(|line| has_word_of(line, &values)).map(str::to_owned));
     }
     for entry in requests.iter().filter(|entry| is_for_users(entry)) {

@@ -92,24 +92,26 @@ impl Bench {
         Ok(())
     }
 
-    /// Saves the logs of the operator for the checks in `tests/conduct.rs`, because they are deleted with the node.
+    /// Saves the logs of all pods for the checks in `tests/conduct.rs`, because they are deleted with the node.
     pub fn keep_logs(&self) -> io::Result<()> {
-        let pods = self.node.control_plane().dir().join("logs/pods");
-        let files = |folder: PathBuf| -> io::Result<Vec<PathBuf>> {
-            fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect()
-        };
-        let is_of_operator = |pod: &Path| {
+        for pod in files(&self.node.control_plane().dir().join("logs/pods"))? {
             let name = pod.file_name().unwrap_or_default().to_string_lossy();
-            name.starts_with(&format!("{OPERATOR_NAMESPACE}_"))
-        };
-        for pod in files(pods)?.into_iter().filter(|pod| is_of_operator(pod)) {
-            for container in files(pod)? {
-                // Older parts of a long log are compressed.
-                let logs =
-                    files(container)?.into_iter().filter(|log| log.extension() == Some("log".as_ref()));
-                for log in logs {
-                    fs::copy(log, self.evidence.log("operator"))?;
-                }
+            let writer =
+                if name.starts_with(&format!("{OPERATOR_NAMESPACE}_")) { "operator" } else { "component" };
+            match self.keep_logs_of(&pod, writer) {
+                // The kubelet removes the logs of deleted pods at any time.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                kept => kept?,
+            }
+        }
+        Ok(())
+    }
+
+    fn keep_logs_of(&self, pod: &Path, writer: &str) -> io::Result<()> {
+        for container in files(pod)? {
+            // Older parts of a long log are compressed.
+            for log in files(&container)?.iter().filter(|log| log.extension() == Some("log".as_ref())) {
+                fs::copy(log, self.evidence.log(writer))?;
             }
         }
         Ok(())
@@ -138,6 +140,10 @@ impl Bench {
         }
         Ok(())
     }
+}
+
+fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    fs::read_dir(directory)?.map(|entry| Ok(entry?.path())).collect()
 }
 
 async fn diagnose_database(kubectl: &Kubectl, namespace: &str) -> anyhow::Result<()> {
