@@ -1,7 +1,9 @@
 //! Parameters and libraries that servers of each major version of PostgreSQL know.
 //!
-//! `make e2e ONLY=parameters UPDATE=1` writes the files from real servers. Each line has the name, the type, the context
-//! (a change of a `postmaster` parameter needs a restart), the unit, the bounds, and the options.
+//! `make e2e ONLY=parameters,proposal UPDATE=1` writes the files for 15 and 17 from real servers. Debian has no
+//! package of 16, so no test checks its file; it was compared by hand with a server of version 16.14. Each line has the
+//! name, the type, the context (a change of a `postmaster` parameter needs a restart), the unit, the bounds, and the
+//! options.
 
 use std::collections::HashMap;
 
