@@ -43,7 +43,8 @@ refuse() {
     exit "$REFUSED"
 }
 
-# Prints the last error in a log. Logins that PostgreSQL refuses during its recovery do not count.
+# Prints the last error in a log. Indented lines are details of pgBackRest, so the lines of PostgreSQL must not be
+# indented. Logins that PostgreSQL refuses during its recovery do not count.
 last_error() {
     sed -n '/^ /d; /FATAL: *the database system is /d; s/\(ERROR\|FATAL\|PANIC\|error\): *\(\[[0-9]*\]: *\)\{0,1\}/\n/; s/.*\n//p' "$1" | tail -n 1
 }
@@ -120,7 +121,7 @@ start() {
         "-c autovacuum=off -c logging_collector=off -c log_destination=stderr -c log_statement=none" \
         "-c log_min_error_statement=panic -c lc_messages=C -c hot_standby=off" \
         "-c log_min_messages=warning -c log_error_verbosity=default -c statement_timeout=0" \
-        "-c cron.launch_active_jobs=off" "$@"
+        "-c cron.launch_active_jobs=off -c 'log_line_prefix=%m [%p] '" "$@"
     pg_ctl start --silent --wait --timeout=8640000 --pgdata="$PGDATA" --log="$SERVER_LOG" --options="$*" || return 1
     runs=yes
 }
@@ -174,6 +175,7 @@ replay() {
     is_recovered || runs=
     ended=$(unread "$@")
     [ -n "$ended$runs" ] || ended=$(last_error "$SERVER_LOG")
+    [ -n "$ended$runs" ] || ended='PostgreSQL has exited without an error message'
     [ -z "$ended" ] || rm "$STATE/fetched"
 }
 

@@ -13,7 +13,7 @@ const PGBACKREST: &str = r#"case $* in
 *json*) cat json ;;
 info) cat info ;;
 verify) cat verify ;;
-*' restore') cat restore; exit 75 ;;
+*' restore') [ ! -f restore ] || { cat restore; exit 75; } ;;
 *' backup') echo "$*" >>asked; touch made ;;
 *) echo "$*" >>asked ;;
 esac"#;
@@ -26,7 +26,9 @@ case $* in
 *same=false*) cat others ;;
 esac"#;
 
-const PG_CTL: &str = r#"echo "$*" >>controlled"#;
+/// Replaces `pg_ctl`. If there is a prepared log, the server writes it and exits.
+const PG_CTL: &str = r#"echo "$*" >>controlled
+[ ! -f crashed ] || { cp crashed data/restore/postgresql.log; exit 1; }"#;
 
 /// Result of running a container.
 struct Ended {
@@ -110,6 +112,24 @@ fn the_restore_overrides_parameters_that_would_interfere() {
     let ended = backup(&[]);
     for option in ["log_min_messages=warning", "statement_timeout=0", "cron.launch_active_jobs=off"] {
         assert!(ended.controlled.contains(&format!("-c {option}")), "{option}: {}", ended.controlled);
+    }
+    // The prefix of Multigres starts with a space, which would hide the errors of the server.
+    assert!(ended.controlled.contains("log_line_prefix=%m"), "{}", ended.controlled);
+}
+
+#[test]
+fn a_restore_fails_if_postgresql_exits_during_the_recovery() {
+    let line = |message: &str| format!("2026-11-30 14:03:00.000 UTC [40] FATAL:  {message}\n");
+    let unreached = line("recovery ended before configured recovery target was reached");
+    let refused = line("the database system is not accepting connections");
+    for (log, expected) in [
+        (format!("{refused}{unreached}{refused}"), "the WAL in the repository ends before the target"),
+        (line("could not locate required checkpoint record"), "could not locate required checkpoint record"),
+        (refused, "PostgreSQL has exited without an error message"),
+    ] {
+        let ended = run(&["data", "--type=lsn"], &[("crashed", &log)]);
+        assert_eq!(ended.code, Some(1), "{log}");
+        assert_eq!(ended.last_words.trim(), format!("restore the backup: {expected}"));
     }
 }
 
