@@ -61,7 +61,7 @@ impl Watch {
         watchers.spawn(watch_status(clusters, database, Arc::clone(&seen), report.clone()));
         let ours = watcher::Config::default().fields("reportingController=multigres-operator");
         let events = watcher(Api::namespaced(client.clone(), namespace), ours).default_backoff();
-        watchers.spawn(watch_events(events, report.clone()));
+        watchers.spawn(watch_events(events, cluster, report.clone()));
         Self { seen, _watchers: watchers }
     }
 
@@ -163,12 +163,20 @@ async fn watch_status(
     }
 }
 
-async fn watch_events(events: impl Stream<Item = watcher::Result<Change<Event>>>, report: Report) {
-    let mut events = std::pin::pin!(events.applied_objects());
+/// Reports the new Events about a cluster and its children, whose names start with that of the cluster.
+async fn watch_events(
+    events: impl Stream<Item = watcher::Result<Change<Event>>>,
+    cluster: &'static str,
+    report: Report,
+) {
+    let mut events = std::pin::pin!(events);
     while let Some(event) = events.next().await {
-        let Ok(event) = event else { continue };
+        let Ok(Change::Apply(event)) = event else { continue };
         let about = event.regarding.unwrap_or_default();
         let (kind, name) = (about.kind.unwrap_or_default(), about.name.unwrap_or_default());
+        if !name.starts_with(cluster) {
+            continue;
+        }
         let (type_, reason) = (event.type_.unwrap_or_default(), event.reason.unwrap_or_default());
         report.note(&format!("event: {type_} {reason} {kind}/{name}: {}", event.note.unwrap_or_default()));
     }
