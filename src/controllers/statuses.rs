@@ -14,19 +14,19 @@ use crate::status::is_news;
 
 /// The statuses that this process has written, and those that are delayed, by object.
 pub struct Statuses {
-    /// Digest of the last status that was written.
-    written: PerObject<u64>,
+    /// Digest and time of the last status that was written.
+    written: PerObject<(u64, Instant)>,
     /// Time at which a change was first delayed.
     delayed: PerObject<Instant>,
 }
 
 impl Statuses {
-    /// Limits of the time for which a status without news is delayed.
-    const MIN_DELAY: Duration = Duration::from_secs(10);
-    const MAX_DELAY: Duration = Duration::from_mins(2);
-    /// Between the limits, the delay grows by this much with each delayed status. So the API server gets about two
+    /// Shortest time between a write and the next one without news.
+    const INTERVAL: Duration = Duration::from_secs(10);
+    /// A status also waits this long for each status that is delayed, up to a limit. So the API server gets about two
     /// statuses without news per second, however many clusters start at once.
     const DELAY_PER_STATUS: Duration = Duration::from_millis(500);
+    const MAX_DELAY: Duration = Duration::from_mins(2);
 
     /// Creates an empty memory.
     pub fn new(memories: &Memories) -> Self {
@@ -38,7 +38,7 @@ impl Statuses {
 
     /// True if this is the status that was written last, or if none was written.
     pub fn last_is(&self, uid: &str, status: &Value) -> bool {
-        self.written.get(uid).is_none_or(|last| last == digest(status))
+        self.written.get(uid).is_none_or(|(last, _)| last == digest(status))
     }
 
     /// True for a child whose status this process has not written yet.
@@ -52,19 +52,22 @@ impl Statuses {
     pub fn can_wait(&self, uid: &str, before: &Value, now: &Value) -> bool {
         // If this status was already written, the cache most likely only lacks that write. If somebody has changed
         // the status, it is corrected later.
-        let has_no_news = |last| last == digest(now) || last == digest(before) && !is_news(before, now);
+        let has_no_news = |(last, _)| last == digest(now) || last == digest(before) && !is_news(before, now);
         self.written.get(uid).is_some_and(has_no_news)
     }
 
     /// Delays the status of an object. Returns the time until the next attempt, or None if the delay is over.
     pub fn delay(&self, uid: &str) -> Option<Duration> {
-        let mut delayed = self.delayed.lock();
-        let since = *delayed.entry(uid.to_owned()).or_insert_with(Instant::now);
-        let count = u32::try_from(delayed.len()).unwrap_or(u32::MAX);
-        let delay = Self::DELAY_PER_STATUS.saturating_mul(count).clamp(Self::MIN_DELAY, Self::MAX_DELAY);
-        let left = delay.saturating_sub(since.elapsed());
-        // The delay may be shorter by the next attempt.
-        (!left.is_zero()).then(|| left.min(Self::MIN_DELAY))
+        let now = Instant::now();
+        let (since, count) = {
+            let mut delayed = self.delayed.lock();
+            (*delayed.entry(uid.to_owned()).or_insert(now), u32::try_from(delayed.len()).unwrap_or(u32::MAX))
+        };
+        let earliest = self.written.get(uid).map_or(since, |(_, written)| written) + Self::INTERVAL;
+        let turn = since + Self::DELAY_PER_STATUS.saturating_mul(count).min(Self::MAX_DELAY);
+        let left = earliest.max(turn).saturating_duration_since(now);
+        // Fewer statuses may be delayed by the next attempt.
+        (!left.is_zero()).then(|| left.min(Self::INTERVAL))
     }
 
     /// Records that the stored status is up to date.
@@ -74,7 +77,7 @@ impl Statuses {
 
     /// Records a status that was written.
     pub fn record_written(&self, uid: &str, status: &Value) {
-        self.written.insert(uid, digest(status));
+        self.written.insert(uid, (digest(status), Instant::now()));
         self.record_current(uid);
     }
 }
@@ -198,12 +201,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn each_change_has_its_own_delay() {
-        let statuses = Statuses::new(&Memories::default());
-        statuses.delay("a");
-        tokio::time::advance(Statuses::MIN_DELAY).await;
-        assert_eq!(statuses.delay("a"), None);
-        statuses.record_written("a", &json!("written"));
-        assert_eq!(statuses.delay("a"), Some(Statuses::MIN_DELAY));
+    async fn a_change_waits_for_the_interval_after_the_last_write() {
+        for (age, expected) in [(0, 10_000), (4, 6000), (60, 500)] {
+            let statuses = Statuses::new(&Memories::default());
+            statuses.delay("a");
+            statuses.record_written("a", &json!("written"));
+            tokio::time::advance(Duration::from_secs(age)).await;
+            assert_eq!(statuses.delay("a"), Some(Duration::from_millis(expected)), "{age}");
+        }
     }
 }

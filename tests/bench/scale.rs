@@ -34,7 +34,7 @@ use multigres_crds::{names, with_type};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 use testbed::Options;
-use testbed::audit::{AuditEntry, AuditLog};
+use testbed::audit::AuditEntry;
 use testbed::statuses::Statuses;
 use tokio::time::{sleep, timeout};
 
@@ -143,7 +143,7 @@ async fn main() -> anyhow::Result<()> {
     }
     let (marker, before) = (audit.marker()?, usage_by_program(&installation)?);
     while_running(&installation, start_clusters(&client, clusters, args.pods)).await?;
-    while_running(&installation, until_quiet(&audit, quiet)).await?;
+    while_running(&installation, until_quiet(&installation, quiet)).await?;
     print_requests(&audit.since(marker)?, clusters);
 
     println!("\n| program | CPU s | memory at rest, MiB | at most |\n|---|--:|--:|--:|");
@@ -198,7 +198,7 @@ async fn print_restart(installation: &Installation, quiet: Duration) -> anyhow::
     // The operator releases its Lease, so the next one leads at once.
     installation.end_operator().await?;
     installation.start_operator().await?;
-    while_running(installation, until_quiet(&installation.control_plane.audit_log(), quiet)).await?;
+    while_running(installation, until_quiet(installation, quiet)).await?;
     println!("\n| after a restart | CPU s | memory at rest, MiB | at most |\n|---|--:|--:|--:|");
     print_usage(PROGRAM, Usage::of(installation.operator_pid().context("it does not run")?)?, Duration::ZERO);
     Ok(())
@@ -409,7 +409,8 @@ fn is_converged(cluster: Option<&MultigresCluster>) -> bool {
 }
 
 /// Waits until the operator has neither read nor written an object for some time.
-async fn until_quiet(audit: &AuditLog, quiet: Duration) -> anyhow::Result<()> {
+async fn until_quiet(installation: &Installation, quiet: Duration) -> anyhow::Result<()> {
+    let audit = installation.control_plane.audit_log();
     loop {
         let marker = audit.marker()?;
         sleep(quiet).await;
@@ -418,7 +419,7 @@ async fn until_quiet(audit: &AuditLog, quiet: Duration) -> anyhow::Result<()> {
             !entry.is_write() && (entry.resource == "secrets" || entry.resource.ends_with("configurations"))
         };
         let is_active = |entry: &AuditEntry| entry.user == OPERATOR && is_work(entry) && !is_polled(entry);
-        if !audit.since(marker)?.iter().any(is_active) {
+        if !installation.delays_statuses().await && !audit.since(marker)?.iter().any(is_active) {
             return Ok(());
         }
     }

@@ -222,6 +222,13 @@ impl Installation {
         self.operator.lock().unwrap().as_ref().map(|group| group.pids()[0])
     }
 
+    /// True if the operator delays a status without news, which it will write later.
+    pub async fn delays_statuses(&self) -> bool {
+        const DELAYED: &str = "multigres_operator_remembered{memory=\"delayed statuses\"} ";
+        let metrics = get_from(self.ports.at(self.ports.ops), "/metrics").await.unwrap_or_default();
+        metrics.lines().any(|line| line.strip_prefix(DELAYED).is_some_and(|count| count != "0"))
+    }
+
     /// The operator's log.
     pub fn log(&self) -> PathBuf {
         self.log.clone()

@@ -10,7 +10,7 @@ use crate::installation::{OPERATOR, eventually, get};
 
 /// Number of clusters.
 const CLUSTERS: usize = 64;
-/// The operator is idle after this time without a write. A status without news waits for up to ten seconds.
+/// The operator is idle after this time without a write. It is longer than the interval of its polls.
 const QUIET: Duration = Duration::from_secs(11);
 /// Longest time until the operator is idle.
 const PATIENCE: Duration = Duration::from_mins(10);
@@ -61,7 +61,7 @@ async fn until_quiet(installation: &Installation) {
         loop {
             let marker = installation.control_plane.audit_log().marker().unwrap();
             tokio::time::sleep(QUIET).await;
-            if writes(installation, marker).is_empty() {
+            if !installation.delays_statuses().await && writes(installation, marker).is_empty() {
                 return;
             }
         }
