@@ -1,6 +1,6 @@
 //! Restores to a point in time into another database, and drills that restore a database's own backups.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Pod;
@@ -70,11 +70,22 @@ async fn missing_backup(cluster: &Cluster) -> anyhow::Result<String> {
     Ok(format!("{full}_{}I", full.trim_end_matches('F')))
 }
 
-/// Number of rows, and the first and the last one. The primary is asked directly, because gateways may refuse a
-/// login for a moment.
+/// Runs a query at the primary until it answers. On a slow node, the orchestrators of v0.1.0 may replace the first
+/// primary of a new shard at once.
+async fn read(cluster: &Cluster, sql: &str) -> anyhow::Result<String> {
+    let began = Instant::now();
+    loop {
+        match async { cluster.local_sql(&primary(cluster).await?, sql).await }.await {
+            Err(_) if began.elapsed() < PATIENCE => sleep(INTERVAL).await,
+            answer => return answer,
+        }
+    }
+}
+
+/// Number of rows, and the first and the last one.
 async fn row_range(cluster: &Cluster) -> anyhow::Result<String> {
     let sql = "select count(*), min(number), max(number), max(at) from moments";
-    let rows = cluster.local_sql(&primary(cluster).await?, sql).await?;
+    let rows = read(cluster, sql).await?;
     cluster.report.command(&format!("psql -d {} -c \"{sql}\"", cluster.manifest.database), &rows);
     Ok(rows)
 }
@@ -139,7 +150,7 @@ async fn has_first_rows(
     let restored = Cluster::serving(node, report, manifest).await?;
     let name = restored.manifest.cluster;
     let kept = "select count(*), max(number) from steps";
-    let kept = restored.local_sql(&primary(&restored).await?, kept).await?;
+    let kept = read(&restored, kept).await?;
     ensure!(has_words(&kept, &[rows, rows]), "{name}: not the first {rows} rows: {kept}");
     report.note(&format!("{name}: the first {rows} rows, and no other"));
     if name == "latest" {
