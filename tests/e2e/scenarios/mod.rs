@@ -138,10 +138,11 @@ pub const SCENARIOS: &[Scenario] = &[
         "A point in time is restored into another database"
     ),
     long!(restore::a_damaged_backup_is_found, "Drills find damaged backups"),
-    Scenario {
-        soaks: true,
-        ..long!(restore::every_target_is_restored, "Every kind of restore target, and unusable repositories")
-    },
+    long!(restore::every_target_is_restored, "Every kind of restore target"),
+    long!(
+        restore::every_repository_is_restored,
+        "Restores from a volume, a bucket and unusable repositories"
+    ),
     scenario!(
         external::the_full_form_runs_on_external_topologies,
         "Table groups, external etcd, and a user's own password"

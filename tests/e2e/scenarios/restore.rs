@@ -58,8 +58,7 @@ pub async fn a_database_is_restored_to_a_point_in_time(bench: &mut Bench) -> any
     let untouched = row_range(source).await?;
     ensure!(has_words(&untouched, &[ROWS, 1, ROWS]), "the source has changed: {untouched}");
 
-    restored.show(&["delete", "multigrescluster", "restored"]).await?;
-    drop(restored);
+    delete(restored).await?;
     end_buckets(&kubectl).await
 }
 
@@ -104,64 +103,70 @@ pub async fn a_damaged_backup_is_found(bench: &mut Bench) -> anyhow::Result<()> 
     ensure!(record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete), "{record:?}");
     ensure!(part(&record)?.from_primary, "not from the primary: {record:?}");
     drills_detect_damage(node, &drilled).await?;
-    drilled.show(&["delete", "multigrescluster", "drilled"]).await?;
-    drop(drilled);
+    delete(drilled).await?;
     end_buckets(&kubectl).await
 }
 
 /// Rows are written in steps, with a target after each of the first three. A restore to a target has exactly the
-/// rows before it, and a restore without a target has all. A restore from a volume survives the deletion of its
-/// pod. A restore from the bucket of a deleted cluster works, too. Unusable repositories are reported and not
-/// changed.
+/// rows before it, and a restore without a target has all.
 pub async fn every_target_is_restored(bench: &mut Bench) -> anyhow::Result<()> {
+    let targets = write_steps(bench.cluster().await?.0).await?;
+    let (node, report) = (&bench.node, &bench.report);
+    serve_buckets(&node.kubectl(), report).await?;
+    for (step, (name, target)) in (1..).zip(targets) {
+        delete(with_first_rows(node, report, manifest(name, &target), step * STEP).await?).await?;
+    }
+    end_buckets(&node.kubectl()).await
+}
+
+/// A restore from a volume survives the deletion of its pod. A restore from the bucket of a deleted cluster works,
+/// too. Unusable repositories are reported and not changed.
+pub async fn every_repository_is_restored(bench: &mut Bench) -> anyhow::Result<()> {
+    const FORMER: &str = "from-volume";
     let (source, _) = bench.cluster().await?;
-    // The first targets are from before the new backup.
-    set_backup(source, "schedules: [], retention: {full: 7}").await?;
-    let targets = write_steps(source).await?;
+    let all = write_steps(source).await?.len() * STEP;
     let volume = source.see().await?.shard().context("there is a shard")?.spec.names().backup();
     let origin = (source.manifest.cluster, source.manifest.database);
     let (node, report) = (&bench.node, &bench.report);
-    let kubectl = node.kubectl();
-    serve_buckets(&kubectl, report).await?;
-    let former = targets[0].0;
-    let all = targets.len() * STEP;
-    for (step, (name, target)) in (1..).zip(targets) {
-        has_first_rows(node, report, manifest(name, &target), step * STEP).await?;
-    }
-    let from_volume = from_repository("from-volume", origin, &format!("claim: {{name: {volume}}}"));
-    let restored = has_first_rows(node, report, from_volume, all);
-    tokio::try_join!(restored, interrupt_restore(node, report, "from-volume"))?;
-    let from_bucket = from_repository("from-bucket", (former, "orders"), &bucket("s3-keys"));
-    has_first_rows(node, report, from_bucket, STEP).await?;
-    unusable_repositories_are_reported(node, report, former).await?;
-    end_buckets(&kubectl).await
+    serve_buckets(&node.kubectl(), report).await?;
+
+    let from_volume = from_repository(FORMER, origin, &format!("claim: {{name: {volume}}}"));
+    let restored = with_first_rows(node, report, from_volume, all);
+    let (restored, ()) = tokio::try_join!(restored, interrupt_restore(node, report, FORMER))?;
+    backs_up_to_bucket(&restored).await?;
+    delete(restored).await?;
+
+    let from_bucket = from_repository("from-bucket", (FORMER, "orders"), &bucket("s3-keys"));
+    delete(with_first_rows(node, report, from_bucket, all).await?).await?;
+    unusable_repositories_are_reported(node, report, FORMER).await?;
+    end_buckets(&node.kubectl()).await
 }
 
-/// Checks that a restored database has exactly the first rows, and deletes its cluster. Its backups stay in the
-/// bucket.
-async fn has_first_rows(
+/// Restores a database, and checks that it has exactly the first rows.
+async fn with_first_rows(
     node: &Node,
     report: &Report,
     mut manifest: Manifest,
     rows: usize,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Cluster> {
     // Drills would only slow down the node.
     manifest.text = manifest.text.split_inclusive('\n').filter(|line| !line.contains("drill:")).collect();
     let restored = Cluster::serving(node, report, manifest).await?;
     let name = restored.manifest.cluster;
-    let kept = "select count(*), max(number) from steps";
-    let kept = read(&restored, kept).await?;
+    let kept = read(&restored, "select count(*), max(number) from steps").await?;
     ensure!(has_words(&kept, &[rows, rows]), "{name}: not the first {rows} rows: {kept}");
     report.note(&format!("{name}: the first {rows} rows, and no other"));
-    if name == "latest" {
-        standby_backs_up_to_bucket(&restored).await?;
-    }
-    restored.show(&["delete", "multigrescluster", name]).await.map(drop)
+    Ok(restored)
+}
+
+/// Deletes a restored cluster. Its backups stay in the bucket.
+async fn delete(cluster: Cluster) -> anyhow::Result<()> {
+    cluster.show(&["delete", "multigrescluster", cluster.manifest.cluster]).await.map(drop)
 }
 
 /// A standby takes a full backup into the bucket, and the older one expires.
-async fn standby_backs_up_to_bucket(cluster: &Cluster) -> anyhow::Result<()> {
-    cluster.settled().await?;
+async fn backs_up_to_bucket(cluster: &Cluster) -> anyhow::Result<()> {
+    cluster.until("the cluster is Ready", |seen| seen.is("Ready", "True")).await?;
     let patch = r#"{"spec": {"backup": {"retention": {"full": 1}}}}"#;
     cluster
         .show(&["patch", "multigrescluster", cluster.manifest.cluster, "--type=merge", "-p", patch])
@@ -210,7 +215,10 @@ fn has_fetched(pod: &Pod) -> bool {
 }
 
 /// Writes the rows in steps. Returns a name and the restore target after each of them.
-async fn write_steps(cluster: &Cluster) -> anyhow::Result<[(&'static str, String); 4]> {
+async fn write_steps(cluster: &mut Cluster) -> anyhow::Result<[(&'static str, String); 4]> {
+    // The first targets are from before the new backup.
+    set_backup(cluster, "schedules: [], retention: {full: 7}").await?;
+    let cluster = &*cluster;
     let pod = &primary(cluster).await?;
     cluster.local_sql(pod, "drop table if exists steps").await?;
     cluster.local_sql(pod, "create table steps (number int primary key)").await?;
