@@ -142,7 +142,7 @@ async fn main() -> anyhow::Result<()> {
         installation.control_plane.kubectl().must(["create", "namespace", &namespace(index)]).await?;
     }
     let (marker, before) = (audit.marker()?, usage_by_program(&installation)?);
-    while_running(&installation, start_clusters(&client, clusters, args.pods)).await?;
+    while_running(&installation, Box::pin(start_clusters(&client, clusters, args.pods))).await?;
     while_running(&installation, until_quiet(&installation, quiet)).await?;
     print_requests(&audit.since(marker)?, clusters);
 
@@ -343,9 +343,9 @@ async fn edit(client: &Client) -> anyhow::Result<Duration> {
         await_condition(deployments.clone(), &gateways, is_scaled)
     };
     has(1).await?;
-    let path = "/spec/cells/templates/0/spec/multiGateway/replicas";
+    let field = "/spec/cells/templates/0/spec/multiGateway/replicas";
     let patch =
-        Patch::<()>::Json(serde_json::from_value(json!([{"op": "replace", "path": path, "value": 2}]))?);
+        Patch::<()>::Json(serde_json::from_value(json!([{"op": "replace", "path": field, "value": 2}]))?);
     let clusters: Api<MultigresCluster> = Api::namespaced(client.clone(), &namespace(0));
     clusters.patch(&name(0), &PatchParams::default(), &patch).await?;
     let began = Instant::now();
