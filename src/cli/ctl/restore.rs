@@ -186,7 +186,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("again.yaml");
         write_new(&file, restored.clone()).unwrap();
-        let error = write_new(&file, restored).unwrap_err().to_string();
+        write_new(&file, restored).unwrap();
+        let error = write_new(&file, json!({ "kind": "other" })).unwrap_err().to_string();
         assert!(error.contains("again.yaml exists already"), "{error}");
 
         assert_eq!(Moment::default().target(), None);
