@@ -111,7 +111,7 @@ impl<'n> Trial<'n> {
     /// refuse it, too.
     async fn find_needed_rule(&self, cluster: Value, missed: &mut BTreeSet<(&'static str, &'static str)>) {
         if let Some(rule) = needed_rule(&cluster).filter(|rule| missed.contains(rule))
-            && Self::in_namespace(self.namespace).is_refused_by_kubernetes(cluster).await
+            && !Self::in_namespace(self.namespace).problems(&all_objects(cluster)).await.is_empty()
         {
             missed.remove(&rule);
         }
