@@ -97,6 +97,8 @@ async fn create(
             Ok(())
         }
         Err(kube::Error::Api(status)) if status.code == 409 => Ok(()),
+        // The database is deleted with its namespace.
+        Err(error) if api_error::is_namespace_terminating(&error) => Ok(()),
         Err(error) => Err(error),
     }
 }
