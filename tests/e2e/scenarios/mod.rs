@@ -94,7 +94,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(online::a_cluster_comes_online_after_one_apply, "From one kubectl apply to the first write"),
     scenario!(failover::a_deleted_primary_is_replaced, "The primary's pod is deleted"),
     scenario!(failover::a_killed_primary_recovers, "The primary's PostgreSQL is killed"),
-    scenario!(hang::a_hanging_primary_is_restarted, "The primary's PostgreSQL hangs"),
+    long!(hang::a_hanging_primary_is_restarted, "The primary's PostgreSQL hangs"),
     long!(hang::a_slow_crash_recovery_is_not_interrupted, "A crash recovery takes long"),
     long!(
         failover::a_diverged_primary_follows_the_new_one,
@@ -104,7 +104,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(plugin::kubectl_multigres_manages_a_database, "kubectl multigres manages a database"),
     scenario!(failures::databases_survive_a_kubelet_restart, "The kubelet is killed"),
     long!(failures::databases_survive_an_outage_of_etcd, "etcd is unreachable for a minute"),
-    scenario!(failures::a_failover_works_without_the_operator, "A failover without the operator"),
+    long!(failures::a_failover_works_without_the_operator, "A failover without the operator"),
     long!(password::a_changed_password_is_applied, "The superuser's password is changed"),
     long!(password::a_quorum_with_a_wrong_password_recovers, "A wrong password for two of three instances"),
     scenario!(password::a_lost_password_is_restored, "The password Secret is deleted"),
@@ -125,7 +125,7 @@ pub const SCENARIOS: &[Scenario] = &[
         "An unfinished election strands all standbys"
     ),
     scenario!(volumes::volumes_grow_online, "Volumes are expanded"),
-    scenario!(volumes::a_full_volume_causes_a_failover, "A volume is full"),
+    long!(volumes::a_full_volume_causes_a_failover, "A volume is full"),
     scenario!(volumes::a_lost_volume_is_restored_from_a_backup, "A volume is lost"),
     long!(volumes::a_lost_instance_is_recreated, "An instance cannot be repaired"),
     long!(volumes::volumes_grow_while_a_pool_shrinks, "One update expands volumes and removes two instances"),
@@ -143,7 +143,7 @@ pub const SCENARIOS: &[Scenario] = &[
         restore::every_repository_is_restored,
         "Restores from a volume, a bucket and unusable repositories"
     ),
-    scenario!(
+    long!(
         external::the_full_form_runs_on_external_topologies,
         "Table groups, external etcd, and a user's own password"
     ),
@@ -177,6 +177,6 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(internal_tls::a_cluster_works_with_internal_tls, "TLS between the components"),
     long!(network_policies::other_namespaces_reach_only_gateways, "Pods of other namespaces connect"),
     long!(observability::components_serve_metrics, "Metrics of all components are read"),
-    scenario!(etcd::a_member_that_lost_its_volume_is_replaced, "An etcd member loses its volume"),
+    long!(etcd::a_member_that_lost_its_volume_is_replaced, "An etcd member loses its volume"),
     scenario!(online::the_status_was_always_correct, "Errors of the status"),
 ];
