@@ -107,6 +107,11 @@ impl Journal {
         *self.gateway.password.lock().unwrap_or_else(PoisonError::into_inner) = password;
     }
 
+    /// Stops writing.
+    pub fn stop(&self) {
+        self.writer.abort();
+    }
+
     /// Starts a new record.
     pub fn mark(&self) {
         let mut ledger = lock(&self.ledger);
@@ -168,7 +173,7 @@ impl Journal {
 
 impl Drop for Journal {
     fn drop(&mut self) {
-        self.writer.abort();
+        self.stop();
     }
 }
 

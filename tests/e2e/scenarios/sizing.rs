@@ -27,6 +27,7 @@ pub async fn automatic_sizing_is_measured(bench: &mut Bench) -> anyhow::Result<(
     let mut clusters = Vec::new();
     for (sizing, namespace) in SIZINGS.into_iter().zip(NAMESPACES) {
         let cluster = Cluster::online(&bench.node, &bench.report, manifest(sizing, namespace)?).await?;
+        cluster.journal.stop();
         cluster.local_pgbench(&primary(&cluster).await?, &["--initialize", SCALE]).await?;
         clusters.push(cluster);
     }
@@ -53,9 +54,12 @@ pub async fn automatic_sizing_is_measured(bench: &mut Bench) -> anyhow::Result<(
     Ok(())
 }
 
-/// The sample with two cells, with 1Gi of memory for PostgreSQL and volumes on the disk.
+/// The first cell of the sample, with 1Gi of memory for PostgreSQL and volumes on the disk. Two whole samples would
+/// leave pgbench little CPU time on a small node.
 fn manifest(sizing: &str, namespace: &'static str) -> anyhow::Result<Manifest> {
     let mut manifest = two_cells().within(namespace);
+    let (first_pools, _) = manifest.text.split_once("        - cell: us-west-2").context("no second cell")?;
+    manifest.text = first_pools.split_inclusive('\n').filter(|line| !line.contains("us-west-2")).collect();
     let settings = format!("\n  databases:\n    postgresql: {{sizing: {sizing}}}\n");
     for (from, to) in [
         ("\n  databases:\n", settings.as_str()),
@@ -89,7 +93,7 @@ fn section(rows: &str) -> String {
     format!(
         "\
 `make e2e ONLY=sizing UPDATE=1` measures with pgbench how `sizing: Auto` compares to the values of Multigres v0.1.0, such
-as 64MB of shared buffers. Two databases with 180 MB of data run on the same node with {cores} cores. Each has three
+as 64MB of shared buffers. Two databases with 180 MB of data run on the same node with {cores} cores. Each has two
 instances with a memory limit of 1Gi. The numbers are transactions per second, each the median of {ROUNDS} runs.
 
 | load | `None` | `Auto` | ratio |
