@@ -101,6 +101,7 @@ image-test: testbed-real ## Build the image without registries, and install the 
 
 generate: ## Regenerate the committed files: messages, the chart, the CRDs, deploy/install.yaml, generated docs, the fuzz corpus
 	UPDATE=1 $(CARGO) test --package proto
+	UPDATE=1 $(CARGO) test --package multigres-crds --lib generated_definitions
 	UPDATE=1 $(CARGO) test $(OPERATOR) --lib metrics::tests::the_documentation
 	UPDATE=1 $(CARGO) test $(OPERATOR) --test chart generated_files
 	UPDATE=1 $(CARGO) test $(OPERATOR) --test integration documentation

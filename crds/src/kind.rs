@@ -238,7 +238,7 @@ mod tests {
 
     #[test]
     fn every_section_is_a_field_of_the_cluster() {
-        let crd = serde_json::to_value(crate::schema::crd::<crate::v1alpha1::MultigresCluster>()).unwrap();
+        let crd = serde_json::to_value(crate::schema::crd(Kind::Cluster)).unwrap();
         let spec = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"];
         for kind in ChildKind::ALL {
             assert!(spec["properties"][kind.section()].is_object(), "{kind:?}");

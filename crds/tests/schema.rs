@@ -6,11 +6,18 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
     CustomResourceDefinition, JSONSchemaProps,
 };
 use kube::CustomResourceExt;
+use multigres_crds::kind::Kind;
 use multigres_crds::schema::{self, MAX_CRD_BYTES};
 use multigres_crds::v1alpha1::MultigresCluster;
 
 fn root(crd: &CustomResourceDefinition) -> JSONSchemaProps {
     crd.spec.versions[0].schema.clone().unwrap().open_api_v3_schema.unwrap()
+}
+
+#[test]
+fn every_kind_has_its_definition() {
+    let defined: Vec<String> = schema::crds().into_iter().map(|crd| crd.spec.names.kind).collect();
+    assert_eq!(defined, Kind::ALL.map(Kind::as_str));
 }
 
 #[test]
@@ -41,7 +48,7 @@ fn every_field_is_described() {
 /// The last sentence of a field often names its default.
 #[test]
 fn only_descriptions_of_kubernetes_types_are_shortened() {
-    let [whole, written] = [MultigresCluster::crd(), schema::crd::<MultigresCluster>()]
+    let [whole, written] = [MultigresCluster::crd(), schema::crd(Kind::Cluster).unwrap()]
         .map(|crd| serde_json::to_value(root(&crd)).unwrap());
     for (field, is_shortened) in
         [("enabled", false), ("clients", false), ("clients/items/properties/podSelector", true)]

@@ -1,9 +1,8 @@
 //! Permissions of the operator. The comment of each rule gives the reason.
 
-use kube::ResourceExt;
-use multigres_crds::GROUP;
+use kube::CustomResourceExt;
 use multigres_crds::kind::{ChildKind, Kind};
-use multigres_crds::schema::crds;
+use multigres_crds::{GROUP, with_type};
 use serde_json::{Value, json};
 
 use crate::admission::AUTHORITY;
@@ -186,8 +185,7 @@ fn own_webhooks() -> Value {
 /// Check that the definitions of the operator's kinds have the fields that it writes.
 fn own_crds() -> Value {
     let rule = rule("apiextensions.k8s.io", &["customresourcedefinitions"], &["get"]);
-    let names: Vec<String> = crds().iter().map(ResourceExt::name_any).collect();
-    named(rule, &names)
+    named(rule, &Kind::ALL.map(|kind| with_type!(kind, K => K::crd_name())))
 }
 
 fn named(mut rule: Value, names: &[impl AsRef<str>]) -> Value {

@@ -12,8 +12,7 @@ use std::sync::OnceLock;
 
 use jsonschema::Validator;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::JSONSchemaProps;
-use kube::CustomResourceExt;
-use multigres_crds::kind::Kind;
+use multigres_crds::kind::{HasKind, Kind};
 use multigres_crds::with_type;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -42,13 +41,13 @@ impl Schema {
     /// The schema of a kind. It is created when it is first needed, because the commands need only one or two.
     pub fn of(kind: Kind) -> Option<&'static Self> {
         with_type!(kind, K => {
-            static SCHEMA: Lazy<Option<Schema>> = Lazy::new(Schema::of_type::<K>);
+            static SCHEMA: Lazy<Option<Schema>> = Lazy::new(|| Schema::defined(K::KIND));
             SCHEMA.as_ref()
         })
     }
 
-    fn of_type<K: CustomResourceExt>() -> Option<Self> {
-        let version = multigres_crds::schema::crd::<K>().spec.versions.into_iter().next()?;
+    fn defined(kind: Kind) -> Option<Self> {
+        let version = multigres_crds::schema::crd(kind)?.spec.versions.into_iter().next()?;
         Some(Self::new(version.schema?.open_api_v3_schema?))
     }
 
