@@ -11,12 +11,14 @@ mod images;
 mod objects;
 mod observability;
 mod parameters;
+mod placement;
 mod pools;
+mod topology;
 
 pub use backups::{backup, backup_location, backup_setting, configured_backup_location, default_backup};
 pub use children::{
-    ChildType, Children, cell_root, children, children_without_shards, global_endpoints, global_topology,
-    internal_tls, is_managed, placement, pool_placement, section_is_managed, shards, topology_is_managed,
+    ChildType, Children, children, children_without_shards, is_managed, section_is_managed, shards,
+    topology_is_managed,
 };
 pub use gateway::reads_port;
 pub use images::{image_name, image_tag, pgctld_image, pooler_image, postgres_image};
@@ -24,4 +26,6 @@ pub use objects::{ObjectOrigin, each_child, each_object};
 pub use parameters::{
     LIMITS, Limit, MAX_CONNECTIONS, MAX_LOCKS, MAX_WAL_SENDERS, listed_name, log_sizes, parameters, sizing,
 };
+pub use placement::{placement, pool_placement};
 pub use pools::{ContainerRef, Origin, PoolFields, PoolSource, TableGroupSource, key_ranges, table_groups};
+pub use topology::{cell_root, global_endpoints, global_topology, internal_tls};

@@ -1,7 +1,5 @@
 //! Resolves the children of a cluster.
 
-use std::collections::BTreeSet;
-
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
 
@@ -11,12 +9,13 @@ use super::gateway::{gateway_service, reads_port};
 use super::images::{image, pgctld_image, pooler_image, postgres_image};
 use super::observability::pod_observability;
 use super::parameters::parameters;
+use super::placement::{placement, pool_placement};
 use super::pools::{PoolSource, TableGroupSource, key_ranges, table_groups};
-use crate::address::Endpoint;
+use super::topology::{cell_root, global_topology, internal_tls};
 use crate::kind::{ChildKind, HasKind};
 use crate::labels::{self, Component, Labels};
 use crate::v1alpha1::*;
-use crate::{address, defaults, kinds, names, revision};
+use crate::{defaults, kinds, names, revision};
 
 /// The children of a cluster. Each contains every value that its controller needs.
 #[derive(Clone, Debug, Default)]
@@ -120,49 +119,6 @@ pub fn section_is_managed(spec: &MultigresClusterSpec, kind: ChildKind) -> bool 
         ChildKind::MultiCell => spec.cells.managed,
         ChildKind::MultiShard => spec.databases.as_ref().and_then(|section| section.managed),
     })
-}
-
-/// The Secret with the certificate that the components of a cluster present to each other. None if they do not use
-/// TLS.
-pub fn internal_tls(cluster: &MultigresCluster) -> Option<LocalObjectReference> {
-    let is_on = cluster.spec.tls.is_some_and(|tls| tls.internal == Some(true));
-    is_on.then(|| LocalObjectReference { name: names::internal_tls(&cluster.name_any()) })
-}
-
-/// The global topology, as the cluster's pods get it. The address of a managed etcd always has the same form, so that
-/// an upgrade restarts no pod.
-pub fn global_topology(cluster: &MultigresCluster) -> TopologyReference {
-    let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
-    let topology = &cluster.spec.global_topo_server;
-    let external = topology.external.as_ref();
-    let foreign = external
-        .and_then(|external| external.address.clone())
-        .filter(|address| !address::is_managed_etcd(address, &name, &namespace));
-    let written = external.and_then(|external| external.tls.clone());
-    // The etcd that the operator created keeps its certificate when it is released.
-    let own = if foreign.is_none() { internal_tls(cluster) } else { None };
-    TopologyReference {
-        address: foreign.unwrap_or_else(|| address::managed_etcd(&name, &namespace)),
-        root_path: topology.root_path.clone(),
-        tls: written.or_else(|| own.as_ref().map(TopologyTls::of)),
-    }
-}
-
-/// The endpoints of the etcd with the global topology, in normal form. Empty if they are unknown.
-pub fn global_endpoints(cluster: &MultigresCluster) -> BTreeSet<Endpoint> {
-    let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
-    let topology = &cluster.spec.global_topo_server;
-    let external = topology.external.as_ref().and_then(|external| external.address.as_deref());
-    if let Some(address) = external.filter(|address| !address::is_managed_etcd(address, &name, &namespace)) {
-        return address::endpoints(address, &namespace);
-    }
-    let replicas = topology.managed_spec.as_ref().and_then(|template| template.replicas);
-    address::managed_endpoints(&name, &namespace, replicas.unwrap_or(defaults::ETCD_REPLICAS))
-}
-
-/// The root path of a cell without its own topology.
-pub fn cell_root(global_root: &str, cell: &str) -> String {
-    format!("{global_root}/{cell}")
 }
 
 /// True if a section with this value of `managed` is managed, which is the default.
@@ -483,23 +439,4 @@ fn restore_from(database: &DatabaseTemplate, range: &str, cluster: &str) -> Opti
         shard: Some(from.shard.as_deref().unwrap_or(range).to_owned()),
         ..from.clone()
     })
-}
-
-/// The placement of a pool, which inherits absent settings from its cell.
-pub fn pool_placement(spec: &MultigresClusterSpec, pool: &PoolSource<'_>) -> Option<Box<Placement>> {
-    let cell = spec.cells.templates.iter().find(|cell| cell.name == pool.cell);
-    placement(pool.fields.placement, cell.and_then(|cell| cell.spec.placement.as_deref()))
-}
-
-/// The placement of a component, which inherits absent settings from its cell.
-pub fn placement(own: Option<&Placement>, cell: Option<&Placement>) -> Option<Box<Placement>> {
-    let (Some(own), Some(cell)) = (own, cell) else { return own.or(cell).cloned().map(Box::new) };
-    Some(Box::new(Placement {
-        zone: own.zone.clone().or_else(|| cell.zone.clone()),
-        node_selector: if own.node_selector.is_empty() { &cell.node_selector } else { &own.node_selector }
-            .clone(),
-        tolerations: if own.tolerations.is_empty() { &cell.tolerations } else { &own.tolerations }.clone(),
-        affinity: own.affinity.clone().or_else(|| cell.affinity.clone()),
-        priority_class_name: own.priority_class_name.clone().or_else(|| cell.priority_class_name.clone()),
-    }))
 }

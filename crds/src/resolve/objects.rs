@@ -3,8 +3,9 @@
 //! Long names are shortened, so two objects could get the same name. Admission refuses such a cluster.
 
 use super::backups::backup_location;
-use super::children::{internal_tls, section_is_managed};
+use super::children::section_is_managed;
 use super::pools::{TableGroupSource, key_ranges, table_groups};
+use super::topology::internal_tls;
 use crate::kind::ChildKind;
 use crate::names;
 use crate::revision::{REVISION_2, REVISION_3, REVISION_4};
