@@ -160,11 +160,16 @@ fn endless_archives(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         return;
     }
     let endless = |database: &&Database<'_>| !bounds_archive(schedules(&cx.new, database));
-    let names: BTreeSet<&str> =
-        cx.new.databases.iter().filter(endless).map(|database| database.template.name.as_str()).collect();
-    if let Some(first) = names.first() {
-        report.warn(endless_warning(&format!("{}{}", quote(first), and_more(names.len() - 1))));
+    if let Some(databases) = names_of(cx, endless) {
+        report.warn(endless_warning(&databases));
     }
+}
+
+/// Names the first database that meets a condition, and counts the others.
+fn names_of(cx: &ClusterContext<'_>, is_such: impl Fn(&&Database<'_>) -> bool) -> Option<String> {
+    let names: BTreeSet<&str> =
+        cx.new.databases.iter().filter(is_such).map(|database| database.template.name.as_str()).collect();
+    Some(format!("{}{}", quote(names.first()?), and_more(names.len() - 1)))
 }
 
 fn endless_archive(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
@@ -196,10 +201,8 @@ fn ignored_retentions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let written = backup_setting(spec, &database.template.spec, |backup| backup.retention.as_ref());
         written.copied().is_some_and(exceeds_multigres)
     };
-    let names: BTreeSet<&str> =
-        cx.new.databases.iter().filter(is_ignored).map(|database| database.template.name.as_str()).collect();
-    if let Some(first) = names.first() {
-        report.warn(ignored_retention_warning(&format!("{}{}", quote(first), and_more(names.len() - 1))));
+    if let Some(databases) = names_of(cx, is_ignored) {
+        report.warn(ignored_retention_warning(&databases));
     }
 }
 
