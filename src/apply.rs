@@ -7,17 +7,16 @@
 mod drift;
 mod error;
 mod immutable;
+mod patches;
 mod requests;
 
 use std::collections::HashMap;
 
-use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::Client;
 use kube::api::{
     Api, ApiResource, DeleteParams, DynamicObject, Patch, PatchParams, PostParams, Preconditions,
 };
 use multigres_crds::labels;
-use multigres_crds::v1alpha1::Retention;
 use serde_json::{Value, json};
 
 use crate::build::{Manifest, Ownership};
@@ -30,9 +29,6 @@ use requests::raw;
 
 /// The field manager of everything that the operator applies.
 pub const MANAGER: &str = "multigres-operator";
-
-/// Field of a StatefulSet that decides if the claims of removed pods are kept.
-const RETENTION_POLICY: &str = "persistentVolumeClaimRetentionPolicy";
 
 /// Parameters of a patch by the operator that is not an apply.
 pub fn patch_params() -> PatchParams {
@@ -257,66 +253,6 @@ impl Applier {
         }
     }
 
-    /// Removes the controller reference of an owner from an object, and changes nothing else.
-    pub async fn release(
-        &self,
-        resource: &ApiResource,
-        key: &ObjectKey,
-        owner_uid: &str,
-    ) -> Result<(), ApplyError> {
-        self.forget(owner_uid, key);
-        let api = self.api(resource, &key.namespace);
-        let Some(live) = self.live(&api, key).await? else { return Ok(()) };
-        let owners = live["metadata"]["ownerReferences"].as_array().into_iter().flatten();
-        let others: Vec<&Value> = owners.filter(|owner| owner["uid"] != owner_uid).collect();
-        // Custom resources have no strategic merge. So write the whole list, and only if the object has not changed
-        // since it was read.
-        let patch = json!({ "metadata": {
-            "resourceVersion": live["metadata"]["resourceVersion"],
-            "ownerReferences": others,
-            "labels": { labels::MANAGED: "false" },
-        }});
-        self.merge(&api, key, "release", patch).await
-    }
-
-    /// Sets the replicas of a StatefulSet that is no longer wanted. Its volumes are kept if its policy keeps them
-    /// when it is deleted.
-    pub async fn scale(&self, key: &ObjectKey, observed: &Observed, replicas: i32) -> Result<(), ApplyError> {
-        self.forget_observed(observed, key);
-        let api = self.api(&ApiResource::erase::<StatefulSet>(&()), &key.namespace);
-        let Some(live) = self.live(&api, key).await? else { return Ok(()) };
-        self.merge(&api, key, "scale", scale_patch(&live, replicas)).await
-    }
-
-    /// Marks a child as paused, so that its controller writes nothing. Changes nothing else.
-    pub async fn pause(
-        &self,
-        resource: &ApiResource,
-        key: &ObjectKey,
-        owner_uid: &str,
-    ) -> Result<(), ApplyError> {
-        self.forget(owner_uid, key);
-        let api = self.api(resource, &key.namespace);
-        let live = self.live(&api, key).await?;
-        if live.is_none_or(|live| live["spec"]["paused"] == true) {
-            return Ok(());
-        }
-        self.merge(&api, key, "pause", json!({ "spec": { "paused": true } })).await
-    }
-
-    /// Changes some fields of an object. The name of the field manager ends with the purpose.
-    async fn merge(
-        &self,
-        api: &Api<DynamicObject>,
-        key: &ObjectKey,
-        purpose: &str,
-        patch: Value,
-    ) -> Result<(), ApplyError> {
-        let manager = Some(format!("{MANAGER}-{purpose}"));
-        let params = PatchParams { field_manager: manager, ..PatchParams::default() };
-        self.call(key, api.patch(&key.name, &params, &Patch::Merge(patch))).await.map(|_| ())
-    }
-
     /// Updates an existing object: by apply if possible, otherwise by replacing it. Returns the result, which still
     /// differs from the manifest if another program changes the object as it is written.
     async fn correct(
@@ -451,19 +387,6 @@ impl Manifest {
     }
 }
 
-/// Sets the replicas of a StatefulSet that is removed step by step. Kubernetes sees only a scale-down, and would
-/// delete the volumes if only `whenScaled` is `Delete`. But `whenDeleted` decides about a removed pool.
-fn scale_patch(live: &Value, replicas: i32) -> Value {
-    let mut spec = json!({ "replicas": replicas });
-    let policy = &live["spec"][RETENTION_POLICY];
-    if policy["whenScaled"] == Retention::Delete.as_str()
-        && policy["whenDeleted"] != Retention::Delete.as_str()
-    {
-        spec[RETENTION_POLICY] = json!({ "whenScaled": Retention::Retain.as_str() });
-    }
-    json!({ "spec": spec })
-}
-
 /// The manifest with its owner reference.
 pub fn with_owner(manifest: &Manifest, owner: &OwnerReference) -> Value {
     let mut body = manifest.body.clone();
@@ -496,26 +419,4 @@ fn check_owner(
         _ => return Err(ApplyError::NameTaken(key.clone())),
     }
     if observed.deleting { Err(ApplyError::Deleting(key.clone())) } else { Ok(()) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_volumes_of_a_removed_pool_follow_the_policy_for_deletions() {
-        for (deleted, scaled, expected) in [
-            ("Retain", "Delete", json!({ "whenScaled": "Retain" })),
-            ("Retain", "Retain", Value::Null),
-            ("Delete", "Delete", Value::Null),
-            ("Delete", "Retain", Value::Null),
-        ] {
-            let live =
-                json!({ "spec": { RETENTION_POLICY: { "whenDeleted": deleted, "whenScaled": scaled } } });
-            let patch = scale_patch(&live, 1);
-            assert_eq!(patch["spec"]["replicas"], 1);
-            assert_eq!(patch["spec"][RETENTION_POLICY], expected, "{deleted} {scaled}");
-        }
-        assert_eq!(scale_patch(&json!({ "spec": {} }), 0), json!({ "spec": { "replicas": 0 } }));
-    }
 }
