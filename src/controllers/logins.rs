@@ -14,6 +14,7 @@ use kube::Resource;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, SecretKeyReference, Truth};
 use multigres_crds::{defaults, names};
+use multigres_webhooks::report::quote;
 
 use super::context::Context;
 use super::password::StoredPassword;
@@ -103,7 +104,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     if !plan.refused.is_empty() {
         let message = format!(
             "Role {} is a superuser. Choose another name, or run `alter role` with `nosuperuser`.",
-            plan.refused.join(", ")
+            plan.refused.iter().map(|role| quote(role)).collect::<Vec<_>>().join(", ")
         );
         troubles.push(Trouble::lasting(Reason::RolesRefused, message));
     }
@@ -193,7 +194,7 @@ async fn own_password(
         StoredPassword::Password(password) => Ok(password),
         _ => Err(Trouble::passing(
             Reason::SecretUnavailable,
-            format!("Role {role}: Secret {name} has no password in key {key}. Add it."),
+            format!("Role {}: Secret {name} has no password in key {}. Add it.", quote(role), quote(key)),
         )),
     }
 }
@@ -212,7 +213,7 @@ async fn change(shard: &MultiShard, cx: &Context, wanted: &[WantedRole<'_>]) -> 
         topology::execute(shard, cx, plan.statements.join(";\n")).await?;
     }
     if !plan.changes.is_empty() {
-        let note = format!("Database {}: {}", shard.spec.database, plan.changes.join(", "));
+        let note = format!("Database {}: {}", quote(&shard.spec.database), plan.changes.join(", "));
         cx.events.normal(&shard.object_ref(&()), EventReason::RolesChanged, note).await;
     }
     Ok(plan)
