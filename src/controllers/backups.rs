@@ -5,6 +5,7 @@
 
 pub mod memory;
 
+mod first;
 mod leader;
 mod readers;
 mod records;
@@ -26,6 +27,7 @@ use multigres_crds::v1alpha1::{
 };
 use tokio::time::Instant;
 
+pub use self::first::unreadable_bucket;
 use self::memory::{DueWork, KnownBackups};
 use self::readers::has_reader;
 use self::records::{Records, is_about, key};

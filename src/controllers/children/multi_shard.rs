@@ -101,6 +101,7 @@ impl Child for MultiShard {
             Truth::False | Truth::Unknown => None,
         };
         let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
+        let backed_up = backups::unreadable_bucket(self, cx, &roles).await.or(backed_up);
         Observation {
             initialized,
             backup,

@@ -245,17 +245,18 @@ async fn write_steps(cluster: &mut Cluster) -> anyhow::Result<[(&'static str, St
     ])
 }
 
-/// The repository of a deleted cluster is neither used by another cluster with its name, nor read with wrong keys.
+/// The repository of a deleted cluster is not overwritten by a restore into a cluster with its name. Wrong keys are
+/// reported, for the source of a restore and for a cluster's own bucket.
 async fn unusable_repositories_are_reported(
     node: &Node,
     report: &Report,
     former: &'static str,
 ) -> anyhow::Result<()> {
     let kubectl = node.kubectl();
-    let files = format!("find {BUCKET}/{former} -type f | sort | xargs md5sum");
+    let files = format!("find {BUCKET} -type f | sort | xargs md5sum");
     let files = ["-n", NAMESPACE, "exec", "s3", "--", "sh", "-c", &files];
     let before = kubectl.must(files).await?;
-    ensure!(!before.trim().is_empty(), "{former} has no repository");
+    ensure!(before.contains(former), "{former} has no repository");
     let keys = json!({
         "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s3-wrong", "namespace": NAMESPACE},
         "stringData": {"AWS_ACCESS_KEY_ID": "multigres", "AWS_SECRET_ACCESS_KEY": "wrong"},
@@ -266,6 +267,7 @@ async fn unusable_repositories_are_reported(
         (manifest(former, ""), "Stalled", "has other backups already"),
         // The restore is retried for some minutes, because the keys may be corrected.
         (without_rights, "Restored", "403"),
+        (without_restore("own-bucket", "s3-wrong"), "BackedUp", "403"),
     ] {
         let output = kubectl.must_with_stdin(["apply", "-f", "-"], &manifest.text).await?;
         report.command(&format!("kubectl apply -f {}.yaml", manifest.cluster), &output);
@@ -273,7 +275,7 @@ async fn unusable_repositories_are_reported(
         kubectl.must(["-n", NAMESPACE, "delete", "multigrescluster", manifest.cluster]).await?;
     }
     let after = kubectl.must(files).await?;
-    ensure!(after == before, "the repository of {former} was changed: {before}{after}");
+    ensure!(after == before, "the bucket was changed: {before}{after}");
     kubectl.must(["-n", NAMESPACE, "delete", "secret", "s3-wrong"]).await.map(drop)
 }
 
@@ -429,6 +431,14 @@ fn from_repository(cluster: &'static str, source: (&str, &str), repository: &str
     let from = format!("cluster: {former}\n          repository: {{{repository}}}");
     manifest.text = manifest.text.replace("cluster: two-cells", &from);
     manifest.text = manifest.text.replace("database: users_db", &format!("database: {database}"));
+    manifest
+}
+
+/// A cluster whose database starts empty, with the keys of a Secret for its bucket.
+fn without_restore(cluster: &'static str, keys: &str) -> Manifest {
+    const FROM: &str = "        restoreFrom:\n          cluster: two-cells\n          database: users_db\n          target: {}\n";
+    let mut manifest = manifest(cluster, "");
+    manifest.text = manifest.text.replace(FROM, "").replace("s3-keys", keys);
     manifest
 }
 
