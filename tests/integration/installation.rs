@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
@@ -24,6 +24,10 @@ pub const OPERATOR: &str = "system:serviceaccount:multigres-system:multigres-ope
 
 /// Longest wait for any condition. Only a failing test takes so long.
 pub const PATIENCE: Duration = Duration::from_mins(1);
+
+/// Limits of the pause between two attempts of [`eventually`].
+const SHORTEST_PAUSE: Duration = Duration::from_millis(50);
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// Number of attempts to start the operator. Another program may take its port in the meantime.
 const START_ATTEMPTS: usize = 5;
@@ -336,14 +340,16 @@ impl Namespace<'_> {
     }
 }
 
-/// Repeats an attempt until it returns a value.
+/// Repeats an attempt until it returns a value. The pauses grow, because the attempts of a long wait would take the
+/// CPU from the programs that it waits for.
 pub async fn eventually<T, F: Future<Output = Option<T>>>(what: &str, attempt: impl Fn() -> F) -> Result<T> {
+    let began = Instant::now();
     let tries = async {
         loop {
             if let Some(answer) = attempt().await {
                 return answer;
             }
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            tokio::time::sleep((began.elapsed() / 4).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)).await;
         }
     };
     tokio::time::timeout(PATIENCE, tries).await.with_context(|| format!("waited in vain: {what}"))

@@ -22,6 +22,9 @@ const ETCD_SOCKET: &str = "unix://etcd.sock:0";
 const SERVICES: &str = "10.96.0.0/16,fd00:10:96::/112";
 const SERVICES_V6: &str = "fd00:10:96::/112";
 
+/// Growth of the heap in percent after which Go collects garbage. Tests lack CPU time more than memory.
+pub const GOGC: &str = "400";
+
 /// The user of the tests.
 pub const ADMIN: &str = "admin";
 /// The user of the fake kubelets. The testbed's own users have all permissions, but different names in the audit
@@ -199,6 +202,6 @@ fn client_flags(user: &str) -> [String; 8] {
 /// A command that runs in the state directory, and does not read settings in the user's home directory.
 pub fn command(tool: &Tool, state: &State) -> anyhow::Result<Command> {
     let mut command = Command::new(tool.path()?);
-    command.current_dir(state.path()).env("HOME", state.path().join("home"));
+    command.current_dir(state.path()).env("HOME", state.path().join("home")).env("GOGC", GOGC);
     Ok(command)
 }

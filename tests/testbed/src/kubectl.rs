@@ -9,6 +9,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
 use crate::binaries::{KUBECTL, Tool};
+use crate::components::GOGC;
 
 /// Runs `kubectl` with one kubeconfig.
 #[derive(Debug, Clone)]
@@ -55,6 +56,7 @@ impl Kubectl {
             .args(args)
             .env("KUBECONFIG", &self.kubeconfig)
             .env("KUBECACHEDIR", &self.cache)
+            .env("GOGC", GOGC)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
