@@ -271,7 +271,7 @@ async fn remaining_writes(worlds: &[World], operator: &Operator) -> Vec<AuditEnt
                 .iter()
                 .any(|world| write.namespace == world.namespace || write.namespace == fresh_namespace(world))
         });
-        if writes.is_empty() {
+        if writes.is_empty() && !operator.installation.delays_statuses().await {
             break;
         }
     }
