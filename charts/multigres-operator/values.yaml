@@ -1,5 +1,7 @@
 # Name of the Deployment, the roles and most other objects. Empty: multigres-operator. The names of the Service, the
-# webhook configurations, the Lease and the Secret multigres-operator-ca are fixed. The chart has no nameOverride.
+# webhook configurations, the Lease and the Secret multigres-operator-ca are fixed.
+nameOverride: ""
+# The same, with precedence over nameOverride. Names never contain that of the release.
 fullnameOverride: ""
 
 # Pods of the operator. All of them answer admission requests; one of them, the leader, reconciles.

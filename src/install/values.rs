@@ -29,6 +29,7 @@ macro_rules! section {
 }
 
 section!(Values {
+    name_override: String,
     fullname_override: String,
     replicas: u16,
     image: Image,

@@ -18,8 +18,9 @@ fn every_value_of_the_chart_has_an_effect() {
     let of_clusters = "PodMonitor/ops/multigres-operator-clusters";
     let certificate = "Certificate/ops/multigres-operator-webhook";
     let cases: Vec<(Value, (&str, String), Value)> = vec![
+        (json!({ "nameOverride": "prod" }), ("Deployment/ops/prod", "/metadata/name".into()), json!("prod")),
         (
-            json!({ "fullnameOverride": "prod" }),
+            json!({ "nameOverride": "other", "fullnameOverride": "prod" }),
             ("Deployment/ops/prod", "/metadata/name".into()),
             json!("prod"),
         ),

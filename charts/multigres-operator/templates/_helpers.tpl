@@ -1,6 +1,6 @@
 {{/* Name of the objects that nobody looks up by name. */}}
 {{- define "multigres-operator.fullname" -}}
-{{ .Values.fullnameOverride | default "multigres-operator" }}
+{{ .Values.fullnameOverride | default .Values.nameOverride | default "multigres-operator" }}
 {{- end }}
 
 {{- define "multigres-operator.labels" -}}
