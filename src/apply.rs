@@ -4,13 +4,12 @@
 //! apply without changes still costs the API server a full write. After a comparison, an object is not read again
 //! until its digest changes.
 
+mod comparisons;
 mod drift;
 mod error;
 mod immutable;
 mod patches;
 mod requests;
-
-use std::collections::HashMap;
 
 use kube::Client;
 use kube::api::{
@@ -20,8 +19,9 @@ use multigres_crds::labels;
 use serde_json::{Value, json};
 
 use crate::build::{Manifest, Ownership};
-use crate::memory::{Memories, PerObject};
+use crate::memory::Memories;
 use crate::observe::{ObjectKey, Observed, content};
+use comparisons::{Comparisons, Digests};
 pub use drift::{Drift, are_equivalent};
 pub use error::ApplyError;
 use error::{is_gone, is_invalid, reverted_by_others};
@@ -114,15 +114,6 @@ pub struct Applied {
     pub immutable: Vec<String>,
 }
 
-/// Digests of the two states of an object that were compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Digests {
-    /// Digest of the manifest.
-    desired: u64,
-    /// Digest of the object as it was at the API server.
-    live: u64,
-}
-
 /// An object that is being applied.
 struct WantedObject<'a> {
     api: Api<DynamicObject>,
@@ -142,10 +133,10 @@ impl WantedObject<'_> {
 /// Applies manifests.
 pub struct Applier {
     client: Client,
-    /// States that still differ after a write, because another program changes the object each time; by owner.
-    reverted: PerObject<HashMap<ObjectKey, Digests>>,
-    /// States that are equivalent; by owner.
-    verified: PerObject<HashMap<ObjectKey, Digests>>,
+    /// States that still differ after a write, because another program changes the object each time.
+    reverted: Comparisons,
+    /// States that are equivalent.
+    verified: Comparisons,
 }
 
 impl Applier {
@@ -153,8 +144,8 @@ impl Applier {
     pub fn new(client: Client, memories: &Memories) -> Self {
         Self {
             client,
-            reverted: PerObject::new(memories, "stubborn"),
-            verified: PerObject::new(memories, "verified"),
+            reverted: Comparisons::new(memories, "stubborn"),
+            verified: Comparisons::new(memories, "verified"),
         }
     }
 
@@ -172,7 +163,7 @@ impl Applier {
             owner_uid: &owner.uid,
             digest: content(&desired),
         };
-        let verified = self.verified(&owner.uid, &object.key);
+        let verified = self.verified.get(&owner.uid, &object.key);
         if let (Cached::Present(seen), Some(verified)) = (cached, verified)
             && verified == (Digests { desired: object.digest, live: seen.content })
         {
@@ -218,8 +209,7 @@ impl Applier {
         let fixed = self.correct(api, key, &desired, live, &drift).await?;
         let rest = Drift::between(&desired, &fixed, MANAGER);
         if !rest.is_none() {
-            let compared = object.compared_with(&fixed);
-            self.reverted.update(object.owner_uid, |reverted| reverted.insert(key.clone(), compared));
+            self.reverted.insert(object.owner_uid, key, object.compared_with(&fixed));
             return Err(reverted_by_others(key, &rest, &fixed));
         }
         self.remember_comparison(object, &fixed, &immutable);
@@ -300,9 +290,7 @@ impl Applier {
 
     /// True if another program left the object in this state after the last write.
     fn was_reverted(&self, object: &WantedObject<'_>, live: &Value) -> bool {
-        let compared = object.compared_with(live);
-        let reverted = self.reverted.lock();
-        reverted.get(object.owner_uid).and_then(|reverted| reverted.get(&object.key)) == Some(&compared)
+        self.reverted.get(object.owner_uid, &object.key) == Some(object.compared_with(live))
     }
 
     /// Returns the existing object, or creates it. If the object most likely does not exist, it is not looked up
@@ -325,57 +313,42 @@ impl Applier {
         live.map(Found::Live).ok_or_else(|| ApplyError::Deleting(key.clone()))
     }
 
-    fn verified(&self, owner_uid: &str, key: &ObjectKey) -> Option<Digests> {
-        self.verified.lock().get(owner_uid)?.get(key).copied()
-    }
-
     /// Remembers the result of a comparison. An object with an immutable difference is compared each time, because
     /// the difference is part of the status.
     fn remember_comparison(&self, object: &WantedObject<'_>, live: &Value, immutable: &[String]) {
         if immutable.is_empty() {
             self.remember_equal(object, live);
         } else {
-            self.forget(object.owner_uid, &object.key);
+            self.verified.remove(object.owner_uid, &object.key);
         }
     }
 
     /// True if the cached state of an object is at least as new as our last write.
     pub fn is_shown(&self, key: &ObjectKey, seen: &Observed) -> bool {
-        let verified = seen.owner.as_ref().and_then(|owner| self.verified(&owner.uid, key));
+        let verified = seen.owner.as_ref().and_then(|owner| self.verified.get(&owner.uid, key));
         verified.is_none_or(|verified| verified.live == seen.content)
     }
 
     /// True if an object has not changed since it was last applied for this owner.
     pub fn is_unchanged(&self, owner_uid: &str, key: &ObjectKey, seen: &Observed) -> bool {
-        self.verified(owner_uid, key).is_some_and(|verified| verified.live == seen.content)
+        self.verified.get(owner_uid, key).is_some_and(|verified| verified.live == seen.content)
     }
 
     /// Forgets the objects that their owner no longer wants. Without this, they would be remembered as long as the
     /// owner exists.
-    pub fn keep_only(&self, owner_uid: &str, is_wanted: impl Fn(&ObjectKey) -> bool) {
-        for memory in [&self.verified, &self.reverted] {
-            if let Some(objects) = memory.lock().get_mut(owner_uid) {
-                objects.retain(|key, _| is_wanted(key));
-            }
-        }
+    pub fn keep_only(&self, owner_uid: &str, wanted: &[ObjectKey]) {
+        self.verified.keep_only(owner_uid, wanted);
+        self.reverted.keep_only(owner_uid, wanted);
     }
 
     /// Remembers that an object matches its manifest.
     fn remember_equal(&self, object: &WantedObject<'_>, live: &Value) {
-        let equal = object.compared_with(live);
-        self.verified.update(object.owner_uid, |verified| verified.insert(object.key.clone(), equal));
-    }
-
-    /// Forgets the result of comparing an object.
-    fn forget(&self, owner_uid: &str, key: &ObjectKey) {
-        if let Some(verified) = self.verified.lock().get_mut(owner_uid) {
-            verified.remove(key);
-        }
+        self.verified.insert(object.owner_uid, &object.key, object.compared_with(live));
     }
 
     fn forget_observed(&self, observed: &Observed, key: &ObjectKey) {
         if let Some(owner) = &observed.owner {
-            self.forget(&owner.uid, key);
+            self.verified.remove(&owner.uid, key);
         }
     }
 }

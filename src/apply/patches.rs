@@ -20,7 +20,7 @@ impl Applier {
         key: &ObjectKey,
         owner_uid: &str,
     ) -> Result<(), ApplyError> {
-        self.forget(owner_uid, key);
+        self.verified.remove(owner_uid, key);
         let api = self.api(resource, &key.namespace);
         let Some(live) = self.live(&api, key).await? else { return Ok(()) };
         let owners = live["metadata"]["ownerReferences"].as_array().into_iter().flatten();
@@ -51,7 +51,7 @@ impl Applier {
         key: &ObjectKey,
         owner_uid: &str,
     ) -> Result<(), ApplyError> {
-        self.forget(owner_uid, key);
+        self.verified.remove(owner_uid, key);
         let api = self.api(resource, &key.namespace);
         let live = self.live(&api, key).await?;
         if live.is_none_or(|live| live["spec"]["paused"] == true) {

@@ -127,13 +127,12 @@ async fn pause_children(cx: &Context, uid: &str) -> Vec<Trouble> {
 /// released instead.
 async fn prune(cluster: &MultigresCluster, cx: &Context, manifests: &[Manifest], uid: &str) -> Vec<Trouble> {
     let mut troubles = Vec::new();
-    let is_wanted = |key: &ObjectKey| manifests.iter().any(|manifest| manifest.key() == *key);
-    // Secrets are not created from a manifest.
-    cx.applier.keep_only(uid, |key| key.kind == "Secret" || is_wanted(key));
+    let wanted: Vec<ObjectKey> = manifests.iter().map(Manifest::key).collect();
+    cx.applier.keep_only(uid, &wanted);
     for (key, observed) in cx.objects.controlled_by(uid) {
         let child = ChildKind::named(&key.kind);
         let is_ours = child.is_some() || key.kind == POD_MONITOR;
-        if !is_ours || observed.deleting || is_wanted(&key) {
+        if !is_ours || observed.deleting || wanted.contains(&key) {
             continue;
         }
         let result = if let Some(kind) = child {

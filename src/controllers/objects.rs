@@ -119,10 +119,10 @@ where
 /// Deletes the objects that an owner controls but no longer wants.
 pub async fn prune_objects(cx: &Context, plan: &ChildPlan, uid: &str) -> Vec<Trouble> {
     let mut troubles = Vec::new();
-    // Some Secrets are not created from a manifest.
-    cx.applier.keep_only(uid, |key| key.kind == "Secret" || plan.wants(key));
+    let wanted = plan.wanted();
+    cx.applier.keep_only(uid, &wanted);
     for (key, observed) in cx.objects.controlled_by(uid) {
-        if plan.wants(&key) || observed.deleting {
+        if wanted.contains(&key) || observed.deleting {
             continue;
         }
         let Some(resource) = workload_kinds().into_iter().find(|resource| resource.kind == key.kind) else {

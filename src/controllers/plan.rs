@@ -46,10 +46,10 @@ impl ChildPlan {
         Self { manifests: manifests.to_vec(), ..Self::default() }
     }
 
-    /// True if an object must exist.
-    pub fn wants(&self, key: &ObjectKey) -> bool {
-        let mut manifests = self.manifests.iter().chain(&self.drill);
-        self.kept.contains(key) || manifests.any(|manifest| manifest.key() == *key)
+    /// The objects that must exist.
+    pub fn wanted(&self) -> Vec<ObjectKey> {
+        let manifests = self.manifests.iter().chain(&self.drill);
+        manifests.map(Manifest::key).chain(self.kept.iter().cloned()).collect()
     }
 
     /// Reason and message of the pending work.
