@@ -8,6 +8,7 @@
 #![allow(clippy::large_futures, reason = "there is one of each")]
 
 mod bench;
+mod buckets;
 mod cluster;
 mod connection;
 mod consensus;

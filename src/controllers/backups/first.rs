@@ -49,8 +49,8 @@ async fn check(context: TaskContext, pooler: Id) {
         return;
     };
     let message = format!(
-        "The database cannot start, because its bucket cannot be read: {cause}. Correct the credentials, or the \
-         permissions of the bucket."
+        "The database cannot start, because its bucket cannot be read: {cause}. Correct the permissions of the \
+         bucket, or correct the credentials and delete the pods of the database."
     );
     let before = context.backups.known(&context.uid, |known| known.bucket.failure.replace(message.clone()));
     if before.is_none() {

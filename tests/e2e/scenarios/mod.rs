@@ -143,6 +143,7 @@ pub const SCENARIOS: &[Scenario] = &[
         restore::every_repository_is_restored,
         "Restores from a volume, a bucket and unusable repositories"
     ),
+    long!(restore::an_unreadable_bucket_is_reported, "A new database has wrong keys for its bucket"),
     long!(
         external::the_full_form_runs_on_external_topologies,
         "Table groups, external etcd, and a user's own password"

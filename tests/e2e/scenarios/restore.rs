@@ -10,14 +10,14 @@ use kube::api::{Api, ListParams};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{DrillResult, DrillStatus, MultiShard, MultigresBackupStatus};
 use serde_json::json;
-use testbed::pki::Authority;
-use testbed::{Kubectl, Node};
+use testbed::Node;
 use tokio::time::{sleep, timeout};
 
 use super::backups::{ended, newest_backup, part, request, set_backup, until_only_backup};
 use super::failover::primary;
 use crate::bench::Bench;
-use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, Seen};
+use crate::buckets::{BUCKET, SECRET_KEY, end_buckets, files, serve_buckets, write_keys};
+use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, Seen, create_namespace};
 use crate::metrics;
 use crate::report::Report;
 
@@ -25,9 +25,10 @@ const NAMESPACE: &str = "multigres";
 const ROWS: usize = 10_000;
 /// Number of the last row before the point in time.
 const LAST: usize = 5_000;
-const BUCKET: &str = "/data/buckets/backups";
 /// Number of rows that are written before each target.
 const STEP: usize = 100;
+/// Name of the MultigresBackup that is a target.
+const BETWEEN: &str = "between-steps";
 
 /// A new database gets exactly the rows that were committed before a point in time. A target that does not exist is
 /// reported, and can be corrected. The source is not changed.
@@ -142,16 +143,49 @@ pub async fn every_repository_is_restored(bench: &mut Bench) -> anyhow::Result<(
     end_buckets(&node.kubectl()).await
 }
 
+/// A new database whose bucket refuses its keys reports this and writes nothing. It starts after the keys were
+/// corrected.
+pub async fn an_unreadable_bucket_is_reported(bench: &mut Bench) -> anyhow::Result<()> {
+    const NAME: &str = "own-bucket";
+    const FROM: &str = "        restoreFrom:\n          cluster: two-cells\n          database: users_db\n          target: {}\n";
+    bench.discard_cluster().await?;
+    let (node, report, kubectl) = (&bench.node, &bench.report, bench.node.kubectl());
+    create_namespace(node, NAMESPACE).await?;
+    serve_buckets(&kubectl, report).await?;
+    write_keys(&kubectl, NAME, "wrong").await?;
+    let mut manifest = without_drills(manifest(NAME, ""));
+    manifest.text = manifest.text.replace(FROM, "").replace("s3-keys", NAME);
+    let output = kubectl.must_with_stdin(["apply", "-f", "-"], &manifest.text).await?;
+    report.command(&format!("kubectl apply -f {NAME}.yaml"), &output);
+    let refused = "bucket cannot be read: HTTP request failed with 403";
+    until_condition_contains(node, report, (NAME, "BackedUp"), refused).await?;
+    let written = files(&kubectl, NAME).await?;
+    ensure!(written.is_empty(), "files were written: {written}");
+
+    write_keys(&kubectl, NAME, SECRET_KEY).await?;
+    let pods = format!("multigres.com/cluster={NAME},multigres.com/component=multipooler");
+    let output = kubectl.must(["-n", NAMESPACE, "delete", "pods", "-l", &pods]).await?;
+    report.command(&format!("kubectl delete pods -l {pods}   # after the Secret was corrected"), &output);
+    let cluster = Cluster::serving(node, report, manifest).await?;
+    cluster.until("BackedUp is True", |seen| seen.is("BackedUp", "True")).await?;
+    delete(cluster).await?;
+    end_buckets(&kubectl).await
+}
+
+/// Drills would only slow down the node.
+fn without_drills(manifest: Manifest) -> Manifest {
+    let text = manifest.text.split_inclusive('\n').filter(|line| !line.contains("drill:")).collect();
+    Manifest { text, ..manifest }
+}
+
 /// Restores a database, and checks that it has exactly the first rows.
 async fn with_first_rows(
     node: &Node,
     report: &Report,
-    mut manifest: Manifest,
+    manifest: Manifest,
     rows: usize,
 ) -> anyhow::Result<Cluster> {
-    // Drills would only slow down the node.
-    manifest.text = manifest.text.split_inclusive('\n').filter(|line| !line.contains("drill:")).collect();
-    let restored = Cluster::serving(node, report, manifest).await?;
+    let restored = Cluster::serving(node, report, without_drills(manifest)).await?;
     let name = restored.manifest.cluster;
     let kept = read(&restored, "select count(*), max(number) from steps").await?;
     ensure!(has_words(&kept, &[rows, rows]), "{name}: not the first {rows} rows: {kept}");
@@ -220,6 +254,8 @@ async fn write_steps(cluster: &mut Cluster) -> anyhow::Result<[(&'static str, St
     set_backup(cluster, "schedules: [], retention: {full: 7}").await?;
     let cluster = &*cluster;
     let pod = &primary(cluster).await?;
+    // An earlier scenario may have written the same steps.
+    cluster.kubectl(&["delete", "multigresbackup", BETWEEN, "--ignore-not-found"]).await?;
     cluster.local_sql(pod, "drop table if exists steps").await?;
     cluster.local_sql(pod, "create table steps (number int primary key)").await?;
     let write = |step: usize| async move {
@@ -233,7 +269,7 @@ async fn write_steps(cluster: &mut Cluster) -> anyhow::Result<[(&'static str, St
     write(2).await?;
     cluster.local_sql(pod, "select pg_create_restore_point('before-the-migration')").await?;
     write(3).await?;
-    let record = ended(cluster, &request(cluster, "between-steps", json!({"type": "full"})).await?).await?;
+    let record = ended(cluster, &request(cluster, BETWEEN, json!({"type": "full"})).await?).await?;
     let backup = part(&record)?.backup_id.context("there is a backup")?;
     write(4).await?;
     archive(cluster, pod).await?;
@@ -245,37 +281,29 @@ async fn write_steps(cluster: &mut Cluster) -> anyhow::Result<[(&'static str, St
     ])
 }
 
-/// The repository of a deleted cluster is not overwritten by a restore into a cluster with its name. Wrong keys are
-/// reported, for the source of a restore and for a cluster's own bucket.
+/// The repository of a deleted cluster is neither used by another cluster with its name, nor read with wrong keys.
 async fn unusable_repositories_are_reported(
     node: &Node,
     report: &Report,
     former: &'static str,
 ) -> anyhow::Result<()> {
     let kubectl = node.kubectl();
-    let files = format!("find {BUCKET} -type f | sort | xargs md5sum");
-    let files = ["-n", NAMESPACE, "exec", "s3", "--", "sh", "-c", &files];
-    let before = kubectl.must(files).await?;
-    ensure!(before.contains(former), "{former} has no repository");
-    let keys = json!({
-        "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s3-wrong", "namespace": NAMESPACE},
-        "stringData": {"AWS_ACCESS_KEY_ID": "multigres", "AWS_SECRET_ACCESS_KEY": "wrong"},
-    });
-    kubectl.must_with_stdin(["apply", "-f", "-"], &keys.to_string()).await?;
+    let before = files(&kubectl, former).await?;
+    ensure!(!before.is_empty(), "{former} has no repository");
+    write_keys(&kubectl, "s3-wrong", "wrong").await?;
     let without_rights = from_repository("without-rights", (former, "orders"), &bucket("s3-wrong"));
     for (manifest, type_, what) in [
         (manifest(former, ""), "Stalled", "has other backups already"),
         // The restore is retried for some minutes, because the keys may be corrected.
         (without_rights, "Restored", "403"),
-        (without_restore("own-bucket", "s3-wrong"), "BackedUp", "403"),
     ] {
         let output = kubectl.must_with_stdin(["apply", "-f", "-"], &manifest.text).await?;
         report.command(&format!("kubectl apply -f {}.yaml", manifest.cluster), &output);
         until_condition_contains(node, report, (manifest.cluster, type_), what).await?;
         kubectl.must(["-n", NAMESPACE, "delete", "multigrescluster", manifest.cluster]).await?;
     }
-    let after = kubectl.must(files).await?;
-    ensure!(after == before, "the bucket was changed: {before}{after}");
+    let after = files(&kubectl, former).await?;
+    ensure!(after == before, "the repository of {former} was changed: {before}{after}");
     kubectl.must(["-n", NAMESPACE, "delete", "secret", "s3-wrong"]).await.map(drop)
 }
 
@@ -357,28 +385,6 @@ async fn archive(cluster: &Cluster, pod: &str) -> anyhow::Result<()> {
     timeout(PATIENCE, wait).await.context("the log is not archived")?
 }
 
-/// Starts an S3 server with TLS, and stores the certificate of its authority.
-async fn serve_buckets(kubectl: &Kubectl, report: &Report) -> anyhow::Result<()> {
-    let authority = Authority::new()?;
-    let server = authority.server_named(&["s3.multigres.svc"])?;
-    for (name, data) in [
-        ("s3-tls", json!({"tls.crt": server.certificate, "tls.key": server.key})),
-        ("s3-ca", json!({"ca.crt": authority.identity().certificate})),
-    ] {
-        let metadata = json!({"name": name, "namespace": NAMESPACE});
-        let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": data});
-        kubectl.must_with_stdin(["apply", "-f", "-"], &secret.to_string()).await?;
-    }
-    kubectl.must_with_stdin(["apply", "-f", "-"], include_str!("../s3.yaml")).await?;
-    report.command("kubectl apply -f s3.yaml", "");
-    kubectl.must(["-n", NAMESPACE, "wait", "--for=condition=Ready", "pod/s3", "--timeout=4m"]).await.map(drop)
-}
-
-async fn end_buckets(kubectl: &Kubectl) -> anyhow::Result<()> {
-    let all = ["-n", NAMESPACE, "delete", "pod,service,secret", "s3", "--ignore-not-found"];
-    kubectl.must(all).await.map(drop)
-}
-
 /// Waits until a condition of a cluster's shards contains a text.
 async fn until_condition_contains(
     node: &Node,
@@ -431,14 +437,6 @@ fn from_repository(cluster: &'static str, source: (&str, &str), repository: &str
     let from = format!("cluster: {former}\n          repository: {{{repository}}}");
     manifest.text = manifest.text.replace("cluster: two-cells", &from);
     manifest.text = manifest.text.replace("database: users_db", &format!("database: {database}"));
-    manifest
-}
-
-/// A cluster whose database starts empty, with the keys of a Secret for its bucket.
-fn without_restore(cluster: &'static str, keys: &str) -> Manifest {
-    const FROM: &str = "        restoreFrom:\n          cluster: two-cells\n          database: users_db\n          target: {}\n";
-    let mut manifest = manifest(cluster, "");
-    manifest.text = manifest.text.replace(FROM, "").replace("s3-keys", keys);
     manifest
 }
 
