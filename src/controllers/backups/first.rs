@@ -11,7 +11,7 @@ use crate::controllers::context::Context;
 use crate::events::EventReason;
 use crate::reason::Reason;
 use crate::status::ConditionState;
-use crate::topology::{Expiry, Id, Roles};
+use crate::topology::{Error, Expiry, Id, Roles};
 
 /// The condition `BackedUp` of a shard that has not had an election yet, if its bucket cannot be read.
 pub async fn unreadable_bucket(shard: &MultiShard, cx: &Context, roles: &Roles) -> Option<ConditionState> {
@@ -40,7 +40,7 @@ async fn begin_check(shard: &MultiShard, cx: &Context, roles: &Roles) -> Option<
 /// Lets a pooler read the bucket. A list of backups would hide the error, so the pooler expires backups as a dry run.
 async fn check(context: TaskContext, pooler: Id) {
     let result = context.topology.expire_backups(&context.global, &pooler, &Expiry::DryRun).await;
-    let output = result.as_ref().err().map(|error| error.why()).unwrap_or_default();
+    let output = result.as_ref().err().map(Error::why).unwrap_or_default();
     let Some(cause) = read_error(output) else {
         // Any other error says nothing about the bucket. For example, the pooler was busy.
         if result.is_ok() || output.contains(MISSING) {
