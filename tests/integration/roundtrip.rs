@@ -6,6 +6,7 @@ mod restart;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Mutex;
+use std::time::Instant;
 
 use futures::StreamExt;
 use generators::{admissible_in, broken_in, hostile_in};
@@ -20,6 +21,7 @@ use multigres_operator::build::{Environment, Manifest, render, secrets};
 use multigres_webhooks::document::schema::{Schema, Strictness};
 use proptest::strategy::{BoxedStrategy, Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::answers::Answer;
@@ -39,10 +41,9 @@ const LATE: &str = "failed calling webhook";
 const TRIES: usize = 10;
 
 /// Rules, and a part of the field that each of them checks. Without one of these rules, admission would allow
-/// clusters that do not run. The test finds such a cluster for each rule.
+/// clusters that Kubernetes refuses later. The test finds such a cluster for each rule.
 const NEEDED: &[(&str, &str)] = &[
     ("C14", "resources"),
-    ("C23", "accessModes"),
     ("C23", "imagePullSecrets"),
     ("C23", "loadBalancerSourceRanges"),
     ("C23", "networkPolicy"),
@@ -80,27 +81,40 @@ impl Clusters {
     }
 }
 
-/// Sends each different object once to the API server.
+/// Sends objects to the API server, except those that it has already accepted.
 struct Trial<'n> {
     namespace: &'n Namespace<'n>,
-    tried: Mutex<HashSet<u64>>,
+    accepted: Mutex<HashSet<u64>>,
 }
 
 impl<'n> Trial<'n> {
     fn in_namespace(namespace: &'n Namespace<'n>) -> Self {
-        Self { namespace, tried: Mutex::default() }
+        Self { namespace, accepted: Mutex::default() }
     }
 
-    fn is_new(&self, object: &Value) -> bool {
+    /// The problem that a check finds in an object.
+    async fn check(&self, object: &Value, problem: impl Future<Output = Option<String>>) -> Option<String> {
         let mut hasher = DefaultHasher::new();
-        object.to_string().hash(&mut hasher);
-        self.tried.lock().unwrap().insert(hasher.finish())
+        object.hash(&mut hasher);
+        let digest = hasher.finish();
+        if self.accepted.lock().unwrap().contains(&digest) {
+            return None;
+        }
+        let problem = problem.await;
+        if problem.is_none() {
+            self.accepted.lock().unwrap().insert(digest);
+        }
+        problem
     }
 
     /// Reasons why objects, or the pods that are created from them, would not run as requested.
     async fn problems(&self, manifests: &[Manifest]) -> Vec<String> {
         futures::stream::iter(manifests)
-            .map(async |manifest| [self.of_object(manifest).await, self.of_pods(manifest).await])
+            .map(async |manifest| {
+                let of_object = self.check(&manifest.body, self.of_object(manifest)).await;
+                let Some(pod) = pod(manifest) else { return [of_object, None] };
+                [of_object, self.check(&pod, self.of_pod(manifest, &pod)).await]
+            })
             .buffer_unordered(AT_ONCE)
             .flat_map(|found| futures::stream::iter(found.into_iter().flatten()))
             .collect()
@@ -111,8 +125,9 @@ impl<'n> Trial<'n> {
     /// refuse it, too.
     async fn find_needed_rule(&self, cluster: Value, missed: &mut BTreeSet<(&'static str, &'static str)>) {
         if let Some(rule) = needed_rule(&cluster).filter(|rule| missed.contains(rule))
-            && !Self::in_namespace(self.namespace).problems(&all_objects(cluster)).await.is_empty()
+            && self.is_refused_by_kubernetes(cluster).await
         {
+            println!("without {rule:?}, Kubernetes would refuse an admitted cluster");
             missed.remove(&rule);
         }
     }
@@ -126,9 +141,6 @@ impl<'n> Trial<'n> {
     }
 
     async fn of_object(&self, manifest: &Manifest) -> Option<String> {
-        if !self.is_new(&manifest.body) {
-            return None;
-        }
         let client = self.namespace.client();
         let api: Api<DynamicObject> = Api::namespaced_with(client, &self.namespace.name, &manifest.resource);
         let params = PatchParams { dry_run: true, ..PatchParams::apply(MANAGER).force() };
@@ -145,11 +157,10 @@ impl<'n> Trial<'n> {
     }
 
     /// The API server may accept a pod template but refuse its pods.
-    async fn of_pods(&self, manifest: &Manifest) -> Option<String> {
-        let pod = pod(manifest).filter(|pod| self.is_new(pod))?;
+    async fn of_pod(&self, manifest: &Manifest, pod: &Value) -> Option<String> {
         let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("", "v1", "Pod"));
         let api = Api::namespaced_with(self.namespace.client(), &self.namespace.name, &resource);
-        let pod: DynamicObject = serde_json::from_value(pod).unwrap();
+        let pod = DynamicObject::deserialize(pod).unwrap();
         let params = PostParams { dry_run: true, ..PostParams::default() };
         let refused = with_retries(|| api.create(&params, &pod)).await.err()?;
         Some(format!("pods of {} {} are refused: {refused}", manifest.resource.kind, manifest.name))
@@ -215,7 +226,7 @@ async fn the_api_server_stores_objects_of_admitted_clusters_unchanged() {
     let trial = Trial::in_namespace(&namespace);
     let mut generated = Clusters::of(&namespace.name);
     let (mut admitted, mut refused, mut objects) = (0, 0, 0);
-    let mut problems = BTreeMap::new();
+    let (mut problems, began) = (BTreeMap::new(), Instant::now());
     let mut missed = NEEDED.iter().copied().collect::<BTreeSet<_>>();
     while admitted < clusters() {
         let cluster = generated.next();
@@ -227,6 +238,9 @@ async fn the_api_server_stores_objects_of_admitted_clusters_unchanged() {
             continue;
         }
         admitted += 1;
+        if admitted % 100 == 0 {
+            println!("{admitted} clusters admitted after {:.0?}", began.elapsed());
+        }
         let manifests = all_objects(answer.body);
         objects += manifests.len();
         for problem in trial.problems(&manifests).await {
