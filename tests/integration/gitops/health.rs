@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
+use multigres_crds::kind::Kind;
 use multigres_operator::yaml;
 use serde_json::{Value, json};
 
@@ -10,17 +11,6 @@ use super::states::{self, State};
 use super::{Answer, ask};
 use crate::installation::{Installation, Namespace};
 use crate::samples::{SMALL, condition};
-
-/// The kinds that the script supports.
-const KINDS: [&str; 7] = [
-    "MultigresCluster",
-    "MultigresBackup",
-    "TopoServer",
-    "MultiAdmin",
-    "MultiOrch",
-    "MultiCell",
-    "MultiShard",
-];
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/argocd")
@@ -84,7 +74,7 @@ async fn cases() -> Vec<(PathBuf, String)> {
 fn settings() -> String {
     let key = |kind| format!("resource.customizations.health.multigres.com_{kind}");
     let data: serde_json::Map<String, Value> =
-        KINDS.into_iter().map(|kind| (key(kind), script().into())).collect();
+        Kind::ALL.map(Kind::as_str).into_iter().map(|kind| (key(kind), script().into())).collect();
     written(&json!({ "data": data }))
 }
 
@@ -127,7 +117,7 @@ async fn the_health_script_can_be_added_to_argo_cd() {
     namespace.must(&["patch", "configmap", "argocd-cm", "--patch-file", file.to_str().unwrap()]).await;
     let settings = namespace.get("configmap", "argocd-cm").await.unwrap();
     assert_eq!(settings["data"]["url"], "https://argocd.example.com");
-    for kind in KINDS {
+    for kind in Kind::ALL.map(Kind::as_str) {
         let key = format!("resource.customizations.health.multigres.com_{kind}");
         assert_eq!(settings["data"][key], script());
     }
