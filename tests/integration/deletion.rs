@@ -208,7 +208,8 @@ async fn metrics_show_that_deleted_clusters_are_forgotten() {
     namespace.kubectl().must(["delete", "namespace", &namespace.name, "--wait=false"]).await.unwrap();
     let nothing =
         || async { memory_sizes(&installation).await.iter().all(|(_, count)| *count == 0).then_some(()) };
-    for _ in 0..3 {
+    // On a busy machine, Kubernetes takes minutes to delete so many pods.
+    for _ in 0..10 {
         if eventually("nothing is remembered", nothing).await.is_ok() {
             break;
         }
