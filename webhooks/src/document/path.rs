@@ -51,6 +51,12 @@ impl<'a> Path<'a> {
     pub const fn item<'b>(&'b self, index: usize, name: &'b str) -> Path<'b> {
         Path { parent: Some(self), step: StepOf::Item(index, name) }
     }
+
+    /// True if the name of a field on the path contains a text. Keys and names of items do not count.
+    pub fn mentions(&self, text: &str) -> bool {
+        let mut steps = std::iter::successors(Some(self), |path| path.parent).map(|path| path.step);
+        steps.any(|step| matches!(step, StepOf::Field(fields) if fields.contains(text)))
+    }
 }
 
 impl fmt::Display for Path<'_> {

@@ -140,10 +140,7 @@ fn doubt_about(resource: &str, amount: &Quantity) -> Option<String> {
 
 /// Explains why an amount is too small for the program that gets it, which the path shows.
 fn shortage(path: &Path<'_>, amount: &Quantity) -> Option<String> {
-    let value = amount.value()?.0;
-    if !(1..LEAST_CPU).contains(&value) && !(LITTLE..LEAST_OF_POSTGRES).contains(&value) {
-        return None;
-    }
+    let value = amount.value().map(|value| value.0).filter(|value| may_be_short(path, *value))?;
     let (path, amount) = (path.to_string(), quote(&amount.0));
     if value < LEAST_CPU {
         let is_limit = path.ends_with(".resources.limits[cpu]");
@@ -165,6 +162,16 @@ fn shortage(path: &Path<'_>, amount: &Quantity) -> Option<String> {
         (LEAST_OF_BACKUPS, "the backups of an empty database take")
     };
     (value < least).then(|| format!("storage {amount} is less than {need}; use 1Gi or more"))
+}
+
+/// False for an amount that is certainly sufficient. A large cluster has thousands of them, and formatting their
+/// paths would take longer than all other rules together.
+fn may_be_short(path: &Path<'_>, value: i128) -> bool {
+    if !path.mentions("limits") {
+        return (LITTLE..LEAST_OF_DATA).contains(&value) && path.mentions("storage");
+    }
+    let least = if path.mentions("postgres") { LEAST_OF_POSTGRES } else { LEAST_OF_OTHERS };
+    (1..LEAST_CPU).contains(&value) || (LITTLE..least).contains(&value)
 }
 
 /// The probably intended quantity, if the number has no suffix or `m`, which means thousandths.
