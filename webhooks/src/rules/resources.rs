@@ -86,24 +86,27 @@ fn doubtful_amounts_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
 /// Reports each kind of doubt once, with the first affected field.
 fn warn_doubtful<'a>(object: &impl Fields<'a>, report: &mut Reporter<'_>) {
     let mut doubts: BTreeMap<String, (FieldPath, usize)> = BTreeMap::new();
-    let mut doubt = |path: &Path<'_>, resource: &str, amount: &Quantity| {
-        if let Some(doubt) = doubt_about(resource, amount).or_else(|| shortage(path, amount)) {
+    let mut note = |path: &Path<'_>, doubt: Option<String>| {
+        if let Some(doubt) = doubt {
             doubts.entry(doubt).or_insert_with(|| (path.into(), 0)).1 += 1;
         }
     };
     object.each_field(&mut |path, field| match field {
         Field::Resources(ResourceRequirements { requests, limits, .. }) => {
-            for (field, amounts) in [("requests", requests), ("limits", limits)] {
-                let path = path.field(field);
-                for (resource, amount) in amounts.iter() {
-                    doubt(&path.key(resource), resource, amount);
-                }
+            // A small request does not restrict a program.
+            for (resource, amount) in requests.iter() {
+                note(&path.field("requests").key(resource), doubt_about(resource, amount));
+            }
+            for (resource, amount) in limits.iter() {
+                let limits = path.field("limits");
+                let path = limits.key(resource);
+                note(&path, doubt_about(resource, amount).or_else(|| shortage(&path, amount)));
             }
         }
-        Field::Claim(claim) => storage(path, claim, &mut doubt),
+        Field::Claim(claim) => storage(path, claim, &mut note),
         Field::Backup(Backup { filesystem: Some(filesystem), .. }) => {
             let path = path.field("filesystem.volumeClaimTemplate");
-            storage(&path, &filesystem.volume_claim_template, &mut doubt);
+            storage(&path, &filesystem.volume_claim_template, &mut note);
         }
         _ => {}
     });
@@ -112,9 +115,10 @@ fn warn_doubtful<'a>(object: &impl Fields<'a>, report: &mut Reporter<'_>) {
     }
 }
 
-fn storage(path: &Path<'_>, claim: &VolumeClaimTemplate, doubt: &mut impl FnMut(&Path<'_>, &str, &Quantity)) {
+fn storage(path: &Path<'_>, claim: &VolumeClaimTemplate, note: &mut impl FnMut(&Path<'_>, Option<String>)) {
     if let Some(amount) = &claim.resources.requests.storage {
-        doubt(&path.field("resources.requests.storage"), "storage", amount);
+        let path = path.field("resources.requests.storage");
+        note(&path, doubt_about("storage", amount).or_else(|| shortage(&path, amount)));
     }
 }
 
@@ -167,11 +171,10 @@ fn shortage(path: &Path<'_>, amount: &Quantity) -> Option<String> {
 /// False for an amount that is certainly sufficient. A large cluster has thousands of them, and formatting their
 /// paths would take longer than all other rules together.
 fn may_be_short(path: &Path<'_>, value: i128) -> bool {
-    if !path.mentions("limits") {
-        return (LITTLE..LEAST_OF_DATA).contains(&value) && path.mentions("storage");
-    }
-    let least = if path.mentions("postgres") { LEAST_OF_POSTGRES } else { LEAST_OF_OTHERS };
-    (1..LEAST_CPU).contains(&value) || (LITTLE..least).contains(&value)
+    (1..LEAST_CPU).contains(&value)
+        || (LITTLE..LEAST_OF_OTHERS).contains(&value)
+        || (LITTLE..LEAST_OF_DATA).contains(&value) && path.mentions("storage")
+        || (LITTLE..LEAST_OF_POSTGRES).contains(&value) && path.mentions("postgres")
 }
 
 /// The probably intended quantity, if the number has no suffix or `m`, which means thousandths.
