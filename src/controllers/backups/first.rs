@@ -15,8 +15,10 @@ use crate::topology::{Error, Expiry, Id, Roles};
 
 /// The condition `BackedUp` of a shard that has not had an election yet, if its bucket cannot be read.
 pub async fn unreadable_bucket(shard: &MultiShard, cx: &Context, roles: &Roles) -> Option<ConditionState> {
-    let is_new = roles.primary.is_none() && roles.promised.unwrap_or_default() == 0;
-    if shard.spec.backup.s3.is_none() || !is_new {
+    shard.spec.backup.s3.as_ref()?;
+    if roles.primary.is_some() || roles.promised.unwrap_or_default() > 0 {
+        // Otherwise, an old failure would be reported again when no pooler answers.
+        cx.backups.known(shard.uid_str(), |known| known.bucket.failure = None);
         return None;
     }
     if !shard.spec.paused {
