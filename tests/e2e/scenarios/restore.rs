@@ -169,7 +169,8 @@ pub async fn an_unreadable_bucket_is_reported(bench: &mut Bench) -> anyhow::Resu
     let cluster = Cluster::serving(node, report, manifest).await?;
     cluster.until("BackedUp is True", |seen| seen.is("BackedUp", "True")).await?;
     delete(cluster).await?;
-    end_buckets(&kubectl).await
+    // The next cluster of the bench creates the namespace itself.
+    bench.discard_cluster().await
 }
 
 /// Drills would only slow down the node.
