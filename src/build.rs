@@ -10,6 +10,7 @@ pub mod internal_tls;
 pub mod ports;
 pub mod secrets;
 
+mod bucket_check;
 mod container;
 mod hang;
 mod manifest;
@@ -28,6 +29,7 @@ mod pod;
 mod pooler;
 mod recovery;
 mod render;
+pub mod repository;
 pub mod restore;
 mod topo_server;
 mod topology;

@@ -28,7 +28,7 @@ use crate::memory::Entries;
 
 pub use classes::Classes;
 pub use cluster_index::ClusterIndex;
-pub use instance::Instance;
+pub use instance::{FailedCheck, Instance};
 pub use job::JobRun;
 pub use placement::PodPlacement;
 pub use projection::{Observed, Owner, Workload, content};

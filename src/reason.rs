@@ -72,6 +72,9 @@ pub enum Reason {
     /// A PostgreSQL image, or the image with pgctld, does not meet the requirements. The message names what is
     /// missing. Use another image, for example an official PostgreSQL image that is based on Debian.
     ImageUnsuitable,
+    /// A new database cannot read or write its bucket, or finds the backups of another database there. Correct the
+    /// cause that the message names. The pods try again by themselves, at least every five minutes.
+    BucketUnusable,
     /// An object with the same name exists and does not belong to this cluster. Delete that object if it is not
     /// needed, or choose another name in the spec.
     NameTaken,
@@ -176,6 +179,7 @@ impl Reason {
                 | Self::VolumeNotExpandable
                 | Self::ImmutableField
                 | Self::ImageUnsuitable
+                | Self::BucketUnusable
                 | Self::NameTaken
                 | Self::ApplyFailed
                 | Self::PasswordMissing

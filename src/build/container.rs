@@ -26,6 +26,11 @@ pub fn container(name: &str, image: &str, resources: &api::ResourceRequirements)
     }
 }
 
+/// Escapes a user's text, because Kubernetes replaces `$(NAME)` and `$$` in variables and arguments.
+pub fn literal(text: &str) -> String {
+    text.replace('$', "$$")
+}
+
 /// Makes the root file system read-only, for a program that writes only to its volumes.
 pub fn with_read_only_root(container: Container) -> Container {
     let context = container.security_context.unwrap_or_default();

@@ -16,7 +16,8 @@ use super::pod::{annotate, renewed};
 use super::pooler::{self, Pooler};
 use super::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
 use super::{
-    Build, Environment, Manifest, Ownership, internal_tls, network_policy, parameters, recovery, volume,
+    Build, Environment, Manifest, Ownership, bucket_check, internal_tls, network_policy, parameters,
+    recovery, volume,
 };
 
 impl Build for MultiShard {
@@ -85,7 +86,8 @@ impl<'a> ShardBuilder<'a> {
         let files =
             [(pooler::PG_HBA_FILE, pooler::PG_HBA), (recovery::RESTORE_WAL_FILE, recovery::RESTORE_WAL)];
         let files = files.map(|(name, text)| (name, text.to_owned())).into_iter();
-        let files = files.chain(parameters::files(self.spec));
+        let files =
+            files.chain(parameters::files(self.spec)).chain(bucket_check::file(self.spec, self.status));
         ConfigMap {
             metadata: self.metadata(self.names().pg_hba()),
             data: Some(files.map(|(name, text)| (name.to_owned(), text)).collect()),

@@ -22,7 +22,8 @@ use super::ports::{
     EXPORTER_METRICS, PGBACKREST, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP, POSTGRES,
 };
 use super::{
-    Environment, hang, internal_tls, own_image, parameters, pgbackrest, pgpass, recovery, topology, volume,
+    Environment, bucket_check, hang, internal_tls, own_image, parameters, pgbackrest, pgpass, recovery,
+    topology, volume,
 };
 use crate::logins::MONITOR;
 
@@ -103,7 +104,9 @@ impl<'a> Pooler<'a> {
     fn pod(self) -> Pod<'a> {
         let (pool, settings) = (self.pool, &self.shard.pods);
         let exporter = self.shard.postgres_exporter.as_ref().map(|exporter| self.exporter(exporter));
-        let init_containers = own_image::init_containers(pool).into_iter();
+        let init_containers = own_image::init_containers(pool)
+            .into_iter()
+            .chain(bucket_check::init_container(self.shard, pool));
         Pod {
             settings,
             placement: pool.placement.as_deref(),

@@ -12,33 +12,29 @@ use k8s_openapi::api::batch::v1::{
     PodFailurePolicyOnPodConditionsPattern, PodFailurePolicyRule,
 };
 use k8s_openapi::api::core::v1::{
-    Container, EnvVar, PodAffinity, PodAffinityTerm, PodTemplateSpec, Volume, VolumeMount,
-    WeightedPodAffinityTerm,
+    Container, PodAffinity, PodAffinityTerm, PodTemplateSpec, Volume, WeightedPodAffinityTerm,
 };
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_crds::labels::{Component, Labels};
 use multigres_crds::v1alpha1::{
-    AccessMode, DurabilityPolicy, MultiShard, MultiShardSpec, RestoreFrom, RestoreTarget, S3Backup,
-    ShardPool, StringMap,
+    DurabilityPolicy, MultiShard, RestoreFrom, RestoreTarget, ShardPool, StringMap,
 };
 use sha2::{Digest, Sha256};
 
-use super::container::{container, env};
+use super::container::{container, env, literal};
 use super::object::{metadata, selector};
 use super::parameters::CONFIGURATION_PATH;
 use super::pod::Pod;
-use super::pooler::{
-    BACKUP_PATH, CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, POOLER_DIR,
-    s3_credentials,
-};
+use super::pooler::{CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, POOLER_DIR};
+use super::repository::{Repository, SOURCE};
 use super::{Manifest, own_image, recovery, volume};
 
 /// Label with a digest of `restoreFrom`.
 pub const REQUEST: &str = "multigres.com/restore";
 
 /// The script with all parts of a restore and of a drill.
-const SCRIPT: &str = include_str!("restore.sh");
+const SCRIPT: &str = concat!(include_str!("bucket_keys.sh"), include_str!("restore.sh"));
 /// Exit code of the script if another attempt would fail in the same way.
 const REFUSED: i32 = 75;
 /// Number of further attempts of a restore, which take about ten minutes.
@@ -48,95 +44,10 @@ const RETRIES_OF_DRILL: i32 = 1;
 /// Time for which a finished Job is kept because of its log.
 const KEPT_SECONDS: i32 = 7 * 24 * 60 * 60;
 
-/// Name of the volume with the repository of the source, which is mounted read-only.
-const SOURCE: &str = "source";
 /// Name of the volume with the shard's own repository.
 const OWN: &str = "own";
-const CA_PATH: &str = "/var/run/secrets/repository";
 /// Prefix of annotations that end with the name of a container. API servers refuse pods without this container.
 const APP_ARMOR: &str = "container.apparmor.security.beta.kubernetes.io/";
-
-/// Location of a shard's backups.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Repository {
-    /// A directory of a volume.
-    Volume {
-        /// Name of the claim.
-        claim: String,
-        /// The directory, unless it is the root of the volume.
-        path: Option<String>,
-        /// Labels of the pods that use the volume, if only one node can mount it.
-        beside: Option<StringMap>,
-    },
-    /// A prefix in a bucket.
-    Bucket {
-        /// The bucket.
-        s3: S3Backup,
-        /// Prefix of the keys.
-        prefix: String,
-    },
-}
-
-impl Repository {
-    /// The location of this shard's backups.
-    pub fn of(shard: &MultiShardSpec) -> Self {
-        if let Some(s3) = &shard.backup.s3 {
-            return Self::Bucket { s3: s3.clone(), prefix: s3.prefix(&shard.cluster, &shard.database) };
-        }
-        let names = shard.names();
-        let template = shard.backup.filesystem.as_ref().map(|volume| &volume.volume_claim_template);
-        let is_shared =
-            template.is_none_or(|volume| volume.access_modes.contains(&AccessMode::ReadWriteMany));
-        let beside = (!is_shared).then(|| Labels::of_shard(&names).selector());
-        Self::Volume { claim: names.backup(), path: None, beside }
-    }
-
-    /// Settings of pgBackRest. For a bucket, they are the same as those of Multigres v0.1.0.
-    fn settings(&self) -> Vec<EnvVar> {
-        let option = |name: &str, value: &str| env(&format!("PGBACKREST_REPO1_{name}"), &literal(value));
-        let (s3, prefix) = match self {
-            Self::Volume { path, .. } => {
-                let path = path.as_deref().unwrap_or_default().trim_matches('/');
-                return vec![option("PATH", format!("{BACKUP_PATH}/{path}").trim_end_matches('/'))];
-            }
-            Self::Bucket { s3, prefix } => (s3, prefix),
-        };
-        let mut settings = vec![
-            option("TYPE", "s3"),
-            option("PATH", &format!("/{prefix}/multigres")),
-            option("S3_BUCKET", &s3.bucket),
-            option("S3_REGION", &s3.region),
-            option("BUNDLE", "y"),
-            option("BLOCK", "y"),
-        ];
-        match &s3.endpoint {
-            Some(endpoint) => {
-                settings.extend([option("S3_ENDPOINT", endpoint), option("S3_URI_STYLE", "path")]);
-                settings.push(match &s3.ca_secret_ref {
-                    Some(_) => option("STORAGE_CA_FILE", &format!("{CA_PATH}/ca.crt")),
-                    None => option("STORAGE_VERIFY_TLS", "n"),
-                });
-            }
-            None => settings.push(option("S3_ENDPOINT", &format!("s3.{}.amazonaws.com", s3.region))),
-        }
-        settings.extend(s3_credentials(s3));
-        settings
-    }
-
-    /// The volume with the backups and its mount, if a container needs one.
-    fn volume(&self, name: &str) -> Option<(Volume, VolumeMount)> {
-        match self {
-            Self::Volume { claim, .. } => {
-                let mount = if name == SOURCE { volume::mount_read_only } else { volume::mount };
-                Some((volume::claimed(name, claim.clone()), mount(name, BACKUP_PATH)))
-            }
-            Self::Bucket { s3, .. } => {
-                let secret = s3.endpoint.as_ref().and(s3.ca_secret_ref.as_ref())?;
-                Some((volume::secret(name, &secret.name), volume::mount_read_only(name, CA_PATH)))
-            }
-        }
-    }
-}
 
 /// Value of the label [`REQUEST`].
 pub fn request(from: &RestoreFrom) -> String {
@@ -204,11 +115,6 @@ fn target(target: Option<&RestoreTarget>) -> Vec<String> {
     };
     let options = options.iter().map(|option| literal(option));
     options.chain(["--target-action=promote".to_owned()]).collect()
-}
-
-/// Escapes a user's text, because Kubernetes replaces `$(NAME)` and `$$` in variables and arguments.
-fn literal(text: &str) -> String {
-    text.replace('$', "$$")
 }
 
 /// A Job that processes the data of a shard like an instance of its first pool: with the same image, on the same

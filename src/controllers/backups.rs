@@ -5,7 +5,6 @@
 
 pub mod memory;
 
-mod first;
 mod leader;
 mod readers;
 mod records;
@@ -27,7 +26,6 @@ use multigres_crds::v1alpha1::{
 };
 use tokio::time::Instant;
 
-pub use self::first::unreadable_bucket;
 use self::memory::{DueWork, KnownBackups};
 use self::readers::has_reader;
 use self::records::{Records, is_about, key};

@@ -1,10 +1,10 @@
 //! Rollouts of shards: collects the input of the planner, and applies its result.
 
 mod departed;
+mod failed_check;
 mod instances;
 mod steps;
 mod stuck_pod;
-mod unsuitable_image;
 
 use std::time::Duration;
 
@@ -20,10 +20,10 @@ use crate::rollout::{Membership, ShardView, Wait, WithoutPrimary};
 use crate::topology::Roles;
 
 pub use departed::{deregister_removed_poolers, own_members, registered_in};
+pub use failed_check::failed_check;
 pub use instances::{Expected, pods};
 pub use steps::{delete, evict, execute_step};
 pub use stuck_pod::stuck_pod;
-pub use unsuitable_image::unsuitable_image;
 
 /// Plans the next step of a shard. Asks the topology for the roles only if there is something to do.
 pub async fn plan(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> ChildPlan {

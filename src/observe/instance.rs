@@ -13,6 +13,8 @@ const SERVING: [&str; 2] = ["pgctld", "multipooler"];
 
 /// The init containers that prepare the image of PostgreSQL. They fail if an image does not meet the requirements.
 const PREPARING: [&str; 2] = ["install-pgctld", "check-image"];
+/// The init container that checks the bucket of a new shard.
+const CHECK_BUCKET: &str = "check-bucket";
 
 /// The label in which a StatefulSet stores the name of each pod.
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
@@ -37,8 +39,25 @@ pub struct Instance {
     pub images: BTreeMap<String, String>,
     /// Containers whose image was changed after the pod was created.
     pub edited: BTreeSet<String>,
-    /// An image that cannot be used, and what is wrong with it.
-    pub unsuitable: Option<(String, String)>,
+    /// The check that keeps the pod from starting.
+    pub failed_check: Option<FailedCheck>,
+}
+
+/// The failure of one of the operator's init containers.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FailedCheck {
+    /// An image cannot be used.
+    Image {
+        /// The image.
+        image: String,
+        /// The requirement that it does not meet.
+        why: String,
+    },
+    /// The bucket for the backups cannot be used.
+    Bucket {
+        /// The problem, and what to do about it.
+        why: String,
+    },
 }
 
 impl Instance {
@@ -58,7 +77,7 @@ impl Instance {
             serving: is_serving(pod),
             has_own_name_label: has_own_name_label(pod),
             placement: PodPlacement::project(pod),
-            unsuitable: unsuitable(pod, &images),
+            failed_check: failed_check(pod, &images),
             images,
             edited: edited(pod),
         }
@@ -95,18 +114,21 @@ fn is_serving(pod: &Value) -> bool {
         || (by_kubelet && serving_containers(pod, |status| status["ready"] == true))
 }
 
-/// The image and the message of the first preparing container that has failed. While the kubelet tries it again, the
-/// message is that of the last attempt.
-fn unsuitable(pod: &Value, images: &BTreeMap<String, String>) -> Option<(String, String)> {
+/// The first check that has failed. While the kubelet tries it again, the message is that of the last attempt.
+fn failed_check(pod: &Value, images: &BTreeMap<String, String>) -> Option<FailedCheck> {
     let mut statuses = pod["status"]["initContainerStatuses"].as_array().into_iter().flatten();
-    let failed = |status: &Value| {
-        let name = status["name"].as_str().filter(|name| PREPARING.contains(name))?;
+    statuses.find_map(|status| {
         let ended = ["state", "lastState"].iter().find_map(|state| status[*state].get("terminated"))?;
-        let message = ended["message"].as_str().map(str::trim).filter(|message| !message.is_empty())?;
-        let image = images.get(name).filter(|_| ended["exitCode"] != 0)?;
-        Some((image.clone(), message.to_owned()))
-    };
-    statuses.find_map(failed)
+        let message = ended["message"].as_str().filter(|_| ended["exitCode"] != 0)?.trim();
+        let why = (!message.is_empty()).then(|| message.to_owned())?;
+        match status["name"].as_str()? {
+            CHECK_BUCKET => Some(FailedCheck::Bucket { why }),
+            name if PREPARING.contains(&name) => {
+                Some(FailedCheck::Image { image: images.get(name)?.clone(), why })
+            }
+            _ => None,
+        }
+    })
 }
 
 fn has_own_name_label(pod: &Value) -> bool {
@@ -206,10 +228,12 @@ mod tests {
         let (running, waiting) =
             (json!({ "running": {} }), json!({ "waiting": { "reason": "CrashLoopBackOff" } }));
         let lacking = ended(75, "it lacks psql\n");
+        let image = || Some(FailedCheck::Image { image: "postgres:15".into(), why: "it lacks psql".into() });
         for (name, state, last, expected) in [
-            ("check-image", &lacking, json!({}), Some("it lacks psql")),
-            ("check-image", &waiting, lacking.clone(), Some("it lacks psql")),
-            ("check-image", &running, lacking.clone(), Some("it lacks psql")),
+            ("check-bucket", &ended(1, "403"), json!({}), Some(FailedCheck::Bucket { why: "403".into() })),
+            ("check-image", &lacking, json!({}), image()),
+            ("check-image", &waiting, lacking.clone(), image()),
+            ("check-image", &running, lacking.clone(), image()),
             ("check-image", &ended(0, ""), lacking.clone(), None),
             ("check-image", &running, json!({}), None),
             // The container was killed and left no message.
@@ -221,8 +245,7 @@ mod tests {
                 "spec": { "initContainers": [{ "name": name, "image": "postgres:15" }] },
                 "status": { "initContainerStatuses": [status] },
             }));
-            let expected = expected.map(|message| ("postgres:15".to_owned(), message.to_owned()));
-            assert_eq!(seen.unsuitable, expected, "{status}");
+            assert_eq!(seen.failed_check, expected, "{status}");
         }
     }
 

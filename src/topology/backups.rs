@@ -69,8 +69,6 @@ pub enum Expiry {
     },
     /// This backup, and those that depend on it.
     Backup(String),
-    /// None. The repository is only read.
-    DryRun,
 }
 
 /// A backup in a repository.
@@ -151,7 +149,6 @@ impl Expiry {
             // pgBackRest also removes WAL that is older than the retention in its configuration, which is 7 full backups in
             // Multigres v0.1.0. A database that keeps more could no longer be restored to every moment.
             Self::Backup(id) => vec![("set", id.clone()), ("repo1_retention_archive", ALL.to_owned())],
-            Self::DryRun => vec![("dry_run", "y".to_owned())],
         };
         options.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }

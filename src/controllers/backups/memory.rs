@@ -22,8 +22,6 @@ use crate::topology::StoredBackup;
 
 /// Interval at which the WAL archive is checked.
 const ARCHIVE_INTERVAL: Duration = Duration::from_mins(1);
-/// Interval at which the bucket of a shard that does not start is checked.
-const BUCKET_INTERVAL: Duration = Duration::from_mins(1);
 /// Interval at which backups are listed, which blocks the pooler.
 const LIST_INTERVAL: Duration = Duration::from_mins(5);
 /// Number of times that a backup is taken again after its pgBackRest was terminated.
@@ -66,25 +64,6 @@ pub struct KnownBackups {
     pub is_begun: bool,
     /// State of the WAL archive.
     pub archive: Archive,
-    /// State of the bucket before the first backup.
-    pub bucket: Bucket,
-}
-
-/// State of a new shard's bucket.
-#[derive(Default)]
-pub struct Bucket {
-    /// Time of the last check. Before the first one, the time since which a pooler has been running.
-    since: Option<Instant>,
-    /// The message, if the last check could not read the bucket.
-    pub failure: Option<String>,
-}
-
-impl Bucket {
-    /// True if the caller must check the bucket now. The first check waits too, because most shards start earlier.
-    pub fn begin_check(&mut self) -> bool {
-        self.since.get_or_insert_with(Instant::now);
-        self.since.take_if(|since| since.elapsed() >= BUCKET_INTERVAL).is_some()
-    }
 }
 
 /// The work that is due on a repository.

@@ -101,7 +101,6 @@ impl Child for MultiShard {
             Truth::False | Truth::Unknown => None,
         };
         let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
-        let backed_up = backups::unreadable_bucket(self, cx, &roles).await.or(backed_up);
         Observation {
             initialized,
             backup,
@@ -182,7 +181,7 @@ async fn repair(
 /// Problems of the instances that only a person can solve.
 fn troubles(shard: &MultiShard, cx: &Context, roles: &Roles, expected: &BTreeSet<String>) -> Vec<Trouble> {
     let locked_out = locked_out(&shard.spec, roles, expected);
-    locked_out.into_iter().chain(rollout::unsuitable_image(shard, cx)).collect()
+    locked_out.into_iter().chain(rollout::failed_check(shard, cx, roles)).collect()
 }
 
 /// True if the shard is about to get a primary, or a standby is about to follow it. No watch reports this.

@@ -5,14 +5,14 @@ use super::*;
 
 pub const CASES: &[Case] = &[
     ("C24", |c| c["spec"]["workloadRevision"] = json!(1), &[]),
-    ("C24", |c| c["spec"]["workloadRevision"] = json!(4), &[]),
+    ("C24", |c| c["spec"]["workloadRevision"] = json!(5), &[]),
     (
         "C24",
-        |c| c["spec"]["workloadRevision"] = json!(5),
+        |c| c["spec"]["workloadRevision"] = json!(6),
         &[(
             "Invalid",
             "spec.workloadRevision",
-            "this operator does not know revision 5: set 1 to 4, or upgrade the operator first",
+            "this operator does not know revision 6: set 1 to 5, or upgrade the operator first",
         )],
     ),
     (

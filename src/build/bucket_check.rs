@@ -1,0 +1,121 @@
+//! Keeps the instances of a new shard from starting while its bucket cannot be used.
+//!
+//! Poolers only log the errors of a bucket. If they find the backups of another database, they start from them, and
+//! write into the same archive. So an init container checks the bucket first. Its script is in the ConfigMap of the
+//! shard only until the shard has data, so no pod template changes when the check ends.
+
+use k8s_openapi::api::core::v1::Container;
+use multigres_crds::revision::REVISION_5;
+use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, S3Backup, ShardPool, Truth};
+
+use super::container::container;
+use super::parameters::CONFIGURATION_PATH;
+use super::pooler::{CONFIGURATION, DATA, POOLER_DIR};
+use super::repository::Repository;
+use super::{own_image, volume};
+
+/// Name of the init container. `observe/instance.rs` reads its message.
+const NAME: &str = "check-bucket";
+/// Key of the script in the ConfigMap.
+const FILE: &str = "check_bucket.sh";
+const SCRIPT: &str = concat!(include_str!("bucket_keys.sh"), include_str!("check_bucket.sh"));
+
+/// The bucket of a shard whose pods have the init container.
+fn bucket(shard: &MultiShardSpec) -> Option<&S3Backup> {
+    shard.backup.s3.as_ref().filter(|_| shard.pods.revision() >= REVISION_5)
+}
+
+/// The script and its key, while a shard is new. The Job of a restore checks the bucket itself.
+pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option<(&'static str, String)> {
+    let has_data = status.is_some_and(|status| status.initialized == Truth::True);
+    let is_new = !has_data && shard.restore_from.is_none();
+    bucket(shard).filter(|_| is_new).map(|_| (FILE, SCRIPT.to_owned()))
+}
+
+/// The init container that runs the script, if it exists.
+pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool) -> Option<Container> {
+    // Like poolers, the check does not verify the certificate of an endpoint.
+    let s3 = S3Backup { ca_secret_ref: None, ..bucket(shard)?.clone() };
+    let repository = Repository::Bucket { prefix: s3.prefix(&shard.cluster, &shard.database), s3 };
+    let script = format!("{CONFIGURATION_PATH}/{FILE}");
+    let check = Container {
+        command: Some(vec!["sh".to_owned(), "-c".to_owned(), format!("[ ! -e {script} ] || sh {script}")]),
+        env: Some(repository.settings()),
+        volume_mounts: Some(vec![
+            volume::mount(DATA, POOLER_DIR),
+            volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH),
+        ]),
+        ..container(NAME, &pool.postgres.image, &pool.postgres.resources)
+    };
+    Some(own_image::with_programs(pool, check))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt;
+    use std::process::Command;
+
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    const REFUSAL: &str = "echo 'ERROR: [039]: HTTP request failed with 403 (Forbidden):'; \
+                           echo '  <Error><Code>AccessDenied</Code></Error>'; exit 39";
+
+    /// Runs the script with a replacement of pgBackRest. Returns its message if it fails, and if it has written.
+    fn check(list: &str, put: &str, existing: Option<&str>) -> (Option<String>, bool) {
+        let directory = tempfile::tempdir().unwrap();
+        let at = |name: &str| directory.path().join(name);
+        let program = format!("#!/bin/sh\ncase $1 in repo-ls) {list};; repo-put) {put}; touch put;; esac");
+        fs::write(at("pgbackrest"), program).unwrap();
+        fs::set_permissions(at("pgbackrest"), fs::Permissions::from_mode(0o755)).unwrap();
+        fs::create_dir_all(at("data").join(existing.unwrap_or_default())).unwrap();
+        let ended = Command::new("sh")
+            .args(["-c", &SCRIPT.replace("/data", "data")])
+            .current_dir(&directory)
+            .env("PATH", format!(".:{}", std::env::var("PATH").unwrap()))
+            .envs([
+                ("PGBACKREST_REPO1_S3_BUCKET", "b"),
+                ("PGBACKREST_REPO1_PATH", "/p"),
+                ("LAST_WORDS", "words"),
+            ])
+            .output()
+            .unwrap();
+        ((!ended.status.success()).then(|| fs::read_to_string(at("words")).unwrap()), at("put").exists())
+    }
+
+    #[test]
+    fn only_an_empty_and_writable_bucket_passes() {
+        let denied = "HTTP request failed with 403 (Forbidden) AccessDenied";
+        for (list, put, existing, problem, writes) in [
+            (":", ":", None, None, true),
+            ("echo write-test", ":", None, None, true),
+            (":", "exit 48", None, None, false),
+            (REFUSAL, ":", None, Some(format!("its bucket cannot be read: {denied}.")), false),
+            (":", REFUSAL, None, Some(format!("its bucket cannot be written: {denied}.")), false),
+            ("echo archive", ":", None, Some("b/p has the backups of another database.".to_owned()), false),
+            ("echo backup", ":", Some("pg_data"), None, false),
+            ("echo backup", ":", Some("bucket-checked"), None, false),
+        ] {
+            let (message, wrote) = check(list, put, existing);
+            let first_sentence = message.map(|text| text.split_inclusive('.').next().unwrap().to_owned());
+            assert_eq!((first_sentence, wrote), (problem, writes), "{list}; {put}; {existing:?}");
+        }
+    }
+
+    #[test]
+    fn only_new_shards_with_a_bucket_have_the_script() {
+        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
+        shard.pods.workload_revision = Some(REVISION_5);
+        assert_eq!(file(&shard, None), None);
+        shard.backup = from_value(json!({"s3": {"bucket": "b", "region": "r"}})).unwrap();
+        for (initialized, expected) in [(Truth::Unknown, true), (Truth::False, true), (Truth::True, false)] {
+            let status = MultiShardStatus { initialized, ..MultiShardStatus::default() };
+            assert_eq!(file(&shard, Some(&status)).is_some(), expected, "{initialized:?}");
+        }
+        shard.restore_from = from_value(json!({"database": "orders"})).unwrap();
+        assert_eq!(file(&shard, None), None);
+    }
+}
