@@ -35,6 +35,7 @@ impl ShortString {
 impl Deref for ShortString {
     type Target = str;
 
+    #[inline]
     fn deref(&self) -> &str {
         &self.0
     }
@@ -47,6 +48,7 @@ impl Display for ShortString {
 }
 
 impl From<&str> for ShortString {
+    #[inline]
     fn from(text: &str) -> Self {
         Self(text.into())
     }
@@ -146,20 +148,19 @@ impl CommonPrefix {
 }
 
 /// The value of a quantity that consists of a few digits and a common suffix, in billionths. None for others.
+#[inline]
 pub(crate) fn parse_short(text: &str) -> Option<i128> {
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    if !(1..=9).contains(&digits) {
+    let (digits, factor): (_, u64) = match text.as_bytes() {
+        [digits @ .., b'm'] => (digits, 1_000_000),
+        [digits @ .., b'K', b'i'] => (digits, 1_000_000_000 << 10),
+        [digits @ .., b'M', b'i'] => (digits, 1_000_000_000 << 20),
+        [digits @ .., b'G', b'i'] => (digits, 1_000_000_000 << 30),
+        digits => (digits, 1_000_000_000),
+    };
+    if !(1..=9).contains(&digits.len()) {
         return None;
     }
-    let (number, suffix) = text.split_at(digits);
-    let factor: u64 = match suffix {
-        "m" => 1_000_000,
-        "" => 1_000_000_000,
-        "Ki" => 1_000_000_000 << 10,
-        "Mi" => 1_000_000_000 << 20,
-        "Gi" => 1_000_000_000 << 30,
-        _ => return None,
-    };
-    let units = number.bytes().fold(0, |units, digit| units * 10 + u64::from(digit - b'0'));
+    let append = |units: u64, c: &u8| c.is_ascii_digit().then(|| units * 10 + u64::from(c - b'0'));
+    let units = digits.iter().try_fold(0, append)?;
     Some(i128::from(units) * i128::from(factor))
 }

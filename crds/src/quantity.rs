@@ -30,6 +30,7 @@ impl Nanos {
 
 impl Quantity {
     /// The value, or None if the text is not a quantity.
+    #[inline]
     pub fn value(&self) -> Option<Nanos> {
         parse(&self.0)
     }
@@ -84,6 +85,7 @@ impl JsonSchema for Quantity {
 }
 
 /// Parses `<signedNumber><suffix>`. Like Kubernetes, rounds up to billionths, and limits large values to `i64`.
+#[inline]
 pub fn parse(text: &str) -> Option<Nanos> {
     parse_short(text).map(Nanos).or_else(|| parse_any(text))
 }
