@@ -1,7 +1,7 @@
 //! A cluster in the form that rules use: its written fields with their paths, and their resolved values.
 
 use std::cell::OnceCell;
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap};
 
 use multigres_crds::resolve::{Origin, PoolSource, TableGroupSource, table_groups};
 use multigres_crds::v1alpha1::{
@@ -157,7 +157,7 @@ impl<'a> View<'a> {
     }
 
     /// Names of the cells. None if any name is unknown.
-    pub(crate) fn cell_names(&self) -> Option<HashSet<&'a str>> {
+    pub(crate) fn cell_names(&self) -> Option<BTreeSet<&'a str>> {
         let mut known = !self.unknown.covers(&FieldPath::from(&CELLS));
         self.each_cell(|path, _| known &= self.knows(&path.field("name")));
         known.then(|| self.spec().cells.templates.iter().map(|cell| cell.name.as_str()).collect())

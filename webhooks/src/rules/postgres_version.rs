@@ -121,7 +121,9 @@ rule!(
 fn one_major(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let mut told = BTreeSet::new();
     cx.new.each_database(|_, database| {
-        for group in &database.groups {
+        // Most pools inherit the same image.
+        let has_own_image = |pool: &PoolSource<'_>| pool.fields.postgres.image.is_some();
+        for group in database.groups.iter().filter(|group| group.pools.iter().any(has_own_image)) {
             let images = group.pools.iter().map(|pool| image(&cx.new, database, pool));
             for Differing { index, image, first } in differing(images) {
                 let path = Program::Postgres.image_path(database, &group.pools[index]);

@@ -38,17 +38,17 @@ impl<'a> Reference<'a> {
     /// Splits a reference without validating it, which is much cheaper.
     pub fn split(text: &'a str) -> Self {
         // Tags and digests contain no slash, so search for them only after the last one.
-        let last = text.rfind('/').map_or(0, |slash| slash + 1);
+        let last = text.bytes().rposition(|c| c == b'/').map_or(0, |slash| slash + 1);
         let (place, last) = text.split_at(last);
-        let (last, digest) = last.split_once('@').map_or((last, None), |(last, digest)| (last, Some(digest)));
-        let (last, tag) = last.split_once(':').map_or((last, None), |(last, tag)| (last, Some(tag)));
+        let (last, digest) = cut(last, b'@');
+        let (last, tag) = cut(last, b':');
         let name = &text[..place.len() + last.len()];
         // A path has no uppercase letters, so a first part with one is a host.
         let is_domain = |first: &str| {
             first == "localhost" || first.bytes().any(|c| matches!(c, b'.' | b':') || c.is_ascii_uppercase())
         };
-        let (domain, path) = match name.split_once('/') {
-            Some((first, rest)) if is_domain(first) => (Some(first), rest),
+        let (domain, path) = match cut(name, b'/') {
+            (first, Some(rest)) if is_domain(first) => (Some(first), rest),
             _ => (None, name),
         };
         Self { name, path, domain, tag, digest }
@@ -123,6 +123,14 @@ impl<'a> Reference<'a> {
     }
 }
 
+/// The parts of a text before and after the first occurrence of an ASCII character.
+fn cut(text: &str, separator: u8) -> (&str, Option<&str>) {
+    match text.bytes().position(|c| c == separator) {
+        Some(at) => (&text[..at], Some(&text[at + 1..])),
+        None => (text, None),
+    }
+}
+
 /// True for 64 hexadecimal digits, which container runtimes interpret as an image id.
 fn is_identifier(reference: &Reference<'_>) -> bool {
     let Reference { name, tag: None, digest: None, .. } = reference else { return false };
@@ -139,7 +147,7 @@ fn is_host_and_port(domain: &str) -> bool {
         let is_address = !address.is_empty() && address.bytes().all(|c| c.is_ascii_hexdigit() || c == b':');
         return is_address && (rest.is_empty() || rest.strip_prefix(':').is_some_and(is_port));
     }
-    let (host, port) = domain.split_once(':').map_or((domain, None), |(host, port)| (host, Some(port)));
+    let (host, port) = cut(domain, b':');
     let is_label = |label: &str| {
         begins_and_ends(label, |c| c.is_ascii_alphanumeric())
             && label.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'-')
