@@ -27,6 +27,8 @@ pub const POOL_REPLICAS: i32 = 1;
 pub const ETCD_STORAGE: &str = "10Gi";
 /// Size of a shard's backup volume.
 pub const BACKUP_STORAGE: &str = "10Gi";
+/// Time of the daily backup of a new cluster.
+pub const BACKUP_CRON: &str = "0 2 * * *";
 
 /// Number of full backups to keep, which is also Multigres' own default.
 pub const FULL_BACKUPS: i32 = 7;

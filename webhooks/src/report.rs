@@ -198,6 +198,14 @@ pub fn shorten(text: &str, most: usize) -> Cow<'_, str> {
     text.chars().take(most.saturating_sub(1)).chain(['…']).collect()
 }
 
+/// Formats the number of further items, if there are any.
+pub(crate) fn and_more(others: usize) -> String {
+    match others {
+        0 => String::new(),
+        others => format!(" and {others} more"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

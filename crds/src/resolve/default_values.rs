@@ -38,7 +38,7 @@ pub fn backup_schedules() -> Vec<BackupSchedule> {
     vec![BackupSchedule {
         name: "daily".to_owned(),
         type_: BackupType::Full,
-        cron: "0 2 * * *".to_owned(),
+        cron: defaults::BACKUP_CRON.to_owned(),
         time_zone: None,
     }]
 }

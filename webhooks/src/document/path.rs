@@ -52,10 +52,10 @@ impl<'a> Path<'a> {
         Path { parent: Some(self), step: StepOf::Item(index, name) }
     }
 
-    /// True if the name of a field on the path contains a text. Keys and names of items do not count.
-    pub fn mentions(&self, text: &str) -> bool {
-        let mut steps = std::iter::successors(Some(self), |path| path.parent).map(|path| path.step);
-        steps.any(|step| matches!(step, StepOf::Field(fields) if fields.contains(text)))
+    /// True if the last step was appended to a path that ends with this field.
+    pub fn is_below(&self, field: &str) -> bool {
+        let Some(Path { step: StepOf::Field(fields), .. }) = self.parent else { return false };
+        fields.strip_suffix(field).is_some_and(|before| before.is_empty() || before.ends_with('.'))
     }
 }
 

@@ -1,11 +1,11 @@
 //! Findings of rules.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::fmt::Display;
 
 use crate::document::path::{FieldPath, PathSet};
 use crate::document::schema::Violation;
-use crate::report::{Cause, Reason, Warning};
+use crate::report::{Cause, Reason, Report, Warning, and_more};
 
 /// An error and its path.
 #[derive(Clone, Debug)]
@@ -42,9 +42,21 @@ impl Finding {
 pub struct Findings {
     pub(crate) errors: Vec<Finding>,
     pub(crate) warnings: Vec<Warning>,
+    /// Warnings that several fields may cause, by rule and text: the first field, and the number of others.
+    repeated: BTreeMap<(&'static str, String), (FieldPath, usize)>,
 }
 
 impl Findings {
+    /// Completes the warnings once all rules have run, and sorts them in the order of these rules.
+    pub(crate) fn sorted(mut self, rules: &[&'static str]) -> Self {
+        for ((rule, text), (field, others)) in std::mem::take(&mut self.repeated) {
+            let message = with_field(&text, &field, others);
+            self.warnings.push(Warning { rule: Some(rule), field: Some(field.to_string()), message });
+        }
+        self.warnings.sort_by_cached_key(|warning| rules.iter().position(|rule| warning.rule == Some(rule)));
+        self
+    }
+
     /// Fingerprints of the findings.
     pub(crate) fn fingerprints(&self) -> HashSet<Fingerprint> {
         self.errors.iter().map(Finding::fingerprint).collect()
@@ -92,7 +104,41 @@ impl Reporter<'_> {
         self.add_warning(Some(field.to_string()), message.into());
     }
 
+    /// Reports a warning that several fields may cause. It appears once, with the first field and the number of others.
+    pub fn warn_once(&mut self, field: impl Into<FieldPath>, message: String) {
+        let entry = self.findings.repeated.entry((self.rule, message));
+        entry.and_modify(|(_, others)| *others += 1).or_insert_with(|| (field.into(), 0));
+    }
+
     fn add_warning(&mut self, field: Option<String>, message: String) {
         self.findings.warnings.push(Warning { rule: Some(self.rule), field, message });
+    }
+}
+
+/// Appends the first affected field to a warning, and the number of others. Names replace a path that is too long.
+fn with_field(warning: &str, field: &FieldPath, others: usize) -> String {
+    let with = |field: &str| format!("{warning} ({field}{})", and_more(others));
+    let (text, place) = (with(&field.to_string()), field.in_words().0);
+    if text.chars().count() <= Report::MAX_WARNING || place.is_empty() { text } else { with(&place) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_warning_names_its_field_in_120_characters() {
+        let field =
+            |field: &str| FieldPath::parse("spec.databases.templates").item(0, "ledger").fields(field);
+        let long = field("spec.postgresExporter.resources.limits.memory");
+        let short = field("spec.backup");
+        let doubt = "is less than a byte; did you mean \"512Mi\", or is it a number of bytes";
+        for (path, others, expected) in [
+            (&short, 0, format!("{doubt} (spec.databases.templates[0].spec.backup)")),
+            (&long, 0, format!("{doubt} (ledger postgresExporter)")),
+            (&long, 1, format!("{doubt} (ledger postgresExporter and 1 more)")),
+        ] {
+            assert_eq!(with_field(doubt, path, others), expected);
+        }
     }
 }

@@ -17,6 +17,7 @@ use crate::knowledge::lookup::Lookup;
 
 /// Rules by what they check, with their ids.
 pub struct RuleSet {
+    ids: Vec<&'static str>,
     fields: ChecksByField,
     cluster: Vec<(&'static str, ClusterCheck)>,
     child: Vec<(&'static str, ChildCheck)>,
@@ -27,12 +28,14 @@ impl RuleSet {
     /// Sorts rules by what they check.
     pub fn of<'r>(rules: impl IntoIterator<Item = &'r Rule>) -> Self {
         let mut set = Self {
+            ids: Vec::new(),
             fields: ChecksByField::default(),
             cluster: Vec::new(),
             child: Vec::new(),
             backup: Vec::new(),
         };
         for Rule { id, checks, .. } in rules {
+            set.ids.push(id);
             set.fields.add(id, &checks.fields);
             set.cluster.extend(checks.cluster.map(|check| (*id, check)));
             set.child.extend(checks.child.map(|check| (*id, check)));
@@ -57,7 +60,7 @@ impl RuleSet {
         for (rule, check) in &self.cluster {
             check(&cx, &mut findings.of(rule, new.unknown()));
         }
-        findings
+        findings.sorted(&self.ids)
     }
 
     /// Applies the rules to a standalone child. For an update, `old` is the previous version.
@@ -72,7 +75,7 @@ impl RuleSet {
         for (rule, check) in &self.child {
             check(&cx, &mut findings.of(rule, new.unknown()));
         }
-        findings
+        findings.sorted(&self.ids)
     }
 
     /// Applies the rules to a MultigresBackup. For an update, `old` is the previous version.
@@ -87,7 +90,7 @@ impl RuleSet {
         for (rule, check) in &self.backup {
             check(&cx, &mut findings.of(rule, new.unknown()));
         }
-        findings
+        findings.sorted(&self.ids)
     }
 
     fn of_fields<'a>(&self, object: &impl Fields<'a>, unknown: &PathSet) -> Findings {

@@ -9,8 +9,9 @@ use crate::document::path::Path;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::Database;
+use crate::report::and_more;
 use crate::report::quote;
-use crate::rules::text::{and_more, count, table_group};
+use crate::rules::text::{count, table_group};
 
 rule!(
     /// Multigres serves only one shard of one table group so far.

@@ -10,12 +10,10 @@ use multigres_crds::resolve::{PoolSource, pooler_image, postgres_image, topology
 use multigres_crds::v1alpha1::{DatabaseTemplateSpec, MultigresClusterSpec};
 
 use crate::document::path::{FieldPath, Path};
-use crate::engine::fields::{Field, Fields};
 use crate::engine::findings::Reporter;
-use crate::engine::rule::{ChildContext, ClusterContext, rule};
+use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{Database, View};
 use crate::report::{Reason, quote, shorten};
-use crate::rules::text::with_field;
 pub(super) use program::Program;
 pub(super) use reference::Reference;
 
@@ -51,29 +49,14 @@ fn references(path: &Path<'_>, image: &str, report: &mut Reporter<'_>) {
 
 rule!(
     /// An image without a fixed version may be a different one after a restart.
-    W02 = cluster: floating_tags, child: floating_tags_of_child
+    W02 = { image: floating_tag }
 );
 
-fn floating_tags(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    warn_floating(&cx.new, report);
-}
-
-fn floating_tags_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    warn_floating(&cx.new.spec, report);
-}
-
-fn warn_floating<'a>(object: &impl Fields<'a>, report: &mut Reporter<'_>) {
-    let mut floating: BTreeMap<String, (FieldPath, usize)> = BTreeMap::new();
-    object.each_field(&mut |path, field| {
-        let Field::Image(image) = field else { return };
-        let reference = Reference::split(image);
-        if reference.is_floating() && reference.is_legal() {
-            floating.entry(image.to_owned()).or_insert_with(|| (path.into(), 0)).1 += 1;
-        }
-    });
-    for (image, (path, uses)) in floating {
-        let warning = format!("image {} has no fixed version; pin one", quote(&shorten(&image, MAX_IMAGE)));
-        report.warn_of(&path, with_field(&warning, &path, uses - 1));
+fn floating_tag(path: &Path<'_>, image: &str, report: &mut Reporter<'_>) {
+    let reference = Reference::split(image);
+    if reference.is_floating() && reference.is_legal() {
+        let image = quote(&shorten(image, MAX_IMAGE));
+        report.warn_once(path, format!("image {image} has no fixed version; pin one"));
     }
 }
 
@@ -83,20 +66,19 @@ rule!(
 );
 
 fn missing_programs(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let mut tell = |image: &str, problem: &str, path: &FieldPath| {
-        let warning = format!("image {} {problem}", quote(&shorten(image, MAX_IMAGE_WITH_FIELD)));
-        report.warn_of(path, with_field(&warning, path, 0));
+    let mut tell = |image: &str, problem: &str, path: FieldPath| {
+        report.warn_once(path, format!("image {} {problem}", quote(&shorten(image, MAX_IMAGE_WITH_FIELD))));
     };
     for (image, (database, pool)) in used_by_pools(&cx.new, postgres_image) {
         if lacks_postgres(image) {
             let path = Program::Postgres.image_path(database, pool);
-            tell(image, "lacks PostgreSQL; use a pgctld image", &path);
+            tell(image, "lacks PostgreSQL; use a pgctld image", path);
         }
     }
     for (image, (database, pool)) in used_by_pools(&cx.new, pooler_image) {
         if lacks_pooler(image) {
             let path = Program::Pooler.image_path(database, pool);
-            tell(image, "lacks multipooler; use a multigres image", &path);
+            tell(image, "lacks multipooler; use a multigres image", path);
         }
     }
 }
@@ -165,8 +147,13 @@ pub(super) fn used_by_pools<'v, 'a, T: Ord>(
 ) -> BTreeMap<T, (&'v Database<'a>, &'v PoolSource<'a>)> {
     let mut used = BTreeMap::new();
     for database in &view.databases {
+        // Most pools have the same images as the one before.
+        let mut before = None;
         for pool in database.groups.iter().flat_map(|group| &group.pools) {
-            used.entry(images(view.spec(), &database.template.spec, pool)).or_insert((database, pool));
+            let own = (pool.fields.postgres.image, pool.fields.multi_pooler.image);
+            if before.replace(own) != Some(own) {
+                used.entry(images(view.spec(), &database.template.spec, pool)).or_insert((database, pool));
+            }
         }
     }
     used

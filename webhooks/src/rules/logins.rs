@@ -10,9 +10,8 @@ use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
-use crate::report::{Reason, quote};
+use crate::report::{Reason, and_more, quote};
 use crate::rules::names::is_identifier;
-use crate::rules::text::and_more;
 use crate::rules::volumes::manages_databases;
 
 /// Names of roles that PostgreSQL does not allow, and the superuser that Multigres uses.

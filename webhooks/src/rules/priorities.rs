@@ -1,14 +1,17 @@
 //! Warns about priority classes that do not exist.
 
-use std::collections::BTreeMap;
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
 
-use crate::document::path::FieldPath;
+use multigres_crds::v1alpha1::Placement;
+
+use crate::document::path::Path;
 use crate::engine::fields::{Field, Fields};
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
-use crate::knowledge::lookup::{Known, Lookup};
+use crate::knowledge::lookup::Known;
 use crate::report::quote;
-use crate::rules::text::{suggestion, with_field};
+use crate::rules::text::suggestion;
 
 rule!(
     /// The priority class of a pod exists, because Kubernetes otherwise refuses the pod.
@@ -16,43 +19,40 @@ rule!(
 );
 
 fn missing_classes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    warn_missing(&cx.new, cx.lookup, report);
+    let known = LazyCell::new(|| cx.lookup.priority_classes());
+    cx.new.each_pods(&mut |path, pods| {
+        if let Some(name) = pods.placement.and_then(|placement| placement.priority_class_name.as_ref()) {
+            check(&path.field("placement"), name, &known, report);
+        }
+    });
 }
 
 fn missing_classes_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    warn_missing(&cx.new.spec, cx.lookup, report);
-}
-
-fn warn_missing<'a>(object: &impl Fields<'a>, lookup: &dyn Lookup, report: &mut Reporter<'_>) {
-    let mut wanted: BTreeMap<&str, (FieldPath, usize)> = BTreeMap::new();
-    object.each_field(&mut |path, field| {
-        if let Field::Placement(placement) = field
-            && let Some(name) = &placement.priority_class_name
-        {
-            let first = || (FieldPath::from(&path.field("priorityClassName")), 0);
-            wanted.entry(name).or_insert_with(first).1 += 1;
+    let known = LazyCell::new(|| cx.lookup.priority_classes());
+    cx.new.spec.each_field(&mut |path, field| {
+        if let Field::Placement(Placement { priority_class_name: Some(name), .. }) = field {
+            check(path, name, &known, report);
         }
     });
-    if wanted.is_empty() {
-        return;
-    }
-    let Known::Yes(known) = lookup.priority_classes() else { return };
-    for (name, (path, uses)) in wanted.into_iter().filter(|(name, _)| !known.contains(*name)) {
+}
+
+fn check(placement: &Path<'_>, name: &str, known: &Known<BTreeSet<String>>, report: &mut Reporter<'_>) {
+    let Known::Yes(known) = known else { return };
+    if !known.contains(name) {
         let advice = suggestion(name, known.iter().map(String::as_str));
         let advice = advice.map(|advice| format!("; {advice}")).unwrap_or_default();
         let warning = format!("PriorityClass {} does not exist: no pod is created{advice}", quote(name));
-        report.warn_of(&path, with_field(&warning, &path, uses - 1));
+        report.warn_once(&placement.field("priorityClassName"), warning);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use serde_json::json;
 
     use super::*;
     use crate::engine::testing::found;
+    use crate::knowledge::lookup::Lookup;
     use crate::testing::{edit, edited, small};
 
     struct Classes(Known<BTreeSet<String>>);

@@ -1,16 +1,12 @@
 //! Rules for CPU, memory and other quantities.
 
-use std::collections::BTreeMap;
-
 use multigres_crds::quantity::{Nanos, Quantity};
 use multigres_crds::v1alpha1::{Backup, ResourceRequirements, VolumeClaimTemplate};
 
-use crate::document::path::{FieldPath, Path};
-use crate::engine::fields::{Field, Fields};
+use crate::document::path::Path;
 use crate::engine::findings::Reporter;
-use crate::engine::rule::{ChildContext, ClusterContext, rule};
+use crate::engine::rule::rule;
 use crate::report::{Reason, quote};
-use crate::rules::text::with_field;
 
 const UNIT: i128 = 1_000_000_000;
 /// More CPUs than nearly any pod needs. Such a number is usually meant in thousandths.
@@ -23,15 +19,16 @@ const LEAST_OF_POSTGRES: i128 = 512 * LITTLE;
 const LEAST_OF_OTHERS: i128 = 10 * LITTLE;
 /// Less CPU than a program needs to answer its probes in time.
 const LEAST_CPU: i128 = UNIT / 100;
-/// Less storage than etcd reserves for its WAL, in files of 64 MB.
-const LEAST_OF_ETCD: i128 = 128 * LITTLE;
-/// Less storage than an empty database takes: 48 MB, and with the smallest sizing up to 96 MB of WAL.
-const LEAST_OF_DATA: i128 = 160 * LITTLE;
-/// Less storage than a week of full backups of an empty database takes: 4 MB each, and the WAL between them.
-const LEAST_OF_BACKUPS: i128 = 128 * LITTLE;
-/// Paths of etcd's volume, in a cluster and in a TopoServer.
-const ETCD_VOLUMES: [&str; 2] =
-    ["spec.globalTopoServer.managedSpec.dataVolumeClaimTemplate", "spec.dataVolumeClaimTemplate"];
+/// etcd writes its WAL in files of 64 MB.
+const ETCD: Need = Need(128 * LITTLE, "etcd reserves for its WAL");
+/// An empty database takes 48 MB, and with the smallest sizing up to 96 MB of WAL.
+const DATA: Need = Need(160 * LITTLE, "an empty database and its WAL take");
+/// A week of full backups of an empty database takes 4 MB each, and the WAL between them.
+const BACKUPS: Need = Need(128 * LITTLE, "the backups of an empty database take");
+
+/// The least storage that a volume needs, and the end of a sentence that says why.
+#[derive(Clone, Copy)]
+struct Need(i128, &'static str);
 
 rule!(
     /// An amount is a Kubernetes quantity and not negative, and a limit is not below its request.
@@ -72,53 +69,43 @@ fn limits_hold_requests(path: &Path<'_>, resources: &ResourceRequirements, repor
 
 rule!(
     /// An amount of memory, storage or CPU that is far too small or too large probably has the wrong suffix, or stops the program.
-    W20 = cluster: doubtful_amounts, child: doubtful_amounts_of_child
+    W20 = { resources: doubtful_resources, claim: doubtful_data_volume, backup: doubtful_backup_volume }
 );
 
-fn doubtful_amounts(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    warn_doubtful(&cx.new, report);
-}
-
-fn doubtful_amounts_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    warn_doubtful(&cx.new.spec, report);
-}
-
-/// Reports each kind of doubt once, with the first affected field.
-fn warn_doubtful<'a>(object: &impl Fields<'a>, report: &mut Reporter<'_>) {
-    let mut doubts: BTreeMap<String, (FieldPath, usize)> = BTreeMap::new();
-    let mut note = |path: &Path<'_>, doubt: Option<String>| {
-        if let Some(doubt) = doubt {
-            doubts.entry(doubt).or_insert_with(|| (path.into(), 0)).1 += 1;
+fn doubtful_resources(path: &Path<'_>, resources: &ResourceRequirements, report: &mut Reporter<'_>) {
+    // A small request does not restrict a program.
+    for (resource, amount) in resources.requests.iter() {
+        if let Some(doubt) = doubt_about(resource, amount) {
+            report.warn_once(&path.field("requests").key(resource), doubt);
         }
-    };
-    object.each_field(&mut |path, field| match field {
-        Field::Resources(ResourceRequirements { requests, limits, .. }) => {
-            // A small request does not restrict a program.
-            for (resource, amount) in requests.iter() {
-                note(&path.field("requests").key(resource), doubt_about(resource, amount));
-            }
-            for (resource, amount) in limits.iter() {
-                let limits = path.field("limits");
-                let path = limits.key(resource);
-                note(&path, doubt_about(resource, amount).or_else(|| shortage(&path, amount)));
-            }
+    }
+    for (resource, amount) in resources.limits.iter() {
+        if let Some(doubt) = doubt_about(resource, amount).or_else(|| low_limit(path, resource, amount)) {
+            report.warn_once(&path.field("limits").key(resource), doubt);
         }
-        Field::Claim(claim) => storage(path, claim, &mut note),
-        Field::Backup(Backup { filesystem: Some(filesystem), .. }) => {
-            let path = path.field("filesystem.volumeClaimTemplate");
-            storage(&path, &filesystem.volume_claim_template, &mut note);
-        }
-        _ => {}
-    });
-    for (doubt, (path, uses)) in doubts {
-        report.warn_of(&path, with_field(&doubt, &path, uses - 1));
     }
 }
 
-fn storage(path: &Path<'_>, claim: &VolumeClaimTemplate, note: &mut impl FnMut(&Path<'_>, Option<String>)) {
-    if let Some(amount) = &claim.resources.requests.storage {
-        let path = path.field("resources.requests.storage");
-        note(&path, doubt_about("storage", amount).or_else(|| shortage(&path, amount)));
+fn doubtful_data_volume(path: &Path<'_>, claim: &VolumeClaimTemplate, report: &mut Reporter<'_>) {
+    doubtful_storage(path, claim, need(path), report);
+}
+
+/// The need of the data volume at this path: that of etcd, in a cluster or a TopoServer, or that of an instance.
+fn need(claim: &Path<'_>) -> Need {
+    if claim.is_below("managedSpec") || claim.is_below("spec") { ETCD } else { DATA }
+}
+
+fn doubtful_backup_volume(path: &Path<'_>, backup: &Backup, report: &mut Reporter<'_>) {
+    if let Some(filesystem) = &backup.filesystem {
+        let path = path.field("filesystem.volumeClaimTemplate");
+        doubtful_storage(&path, &filesystem.volume_claim_template, BACKUPS, report);
+    }
+}
+
+fn doubtful_storage(path: &Path<'_>, claim: &VolumeClaimTemplate, need: Need, report: &mut Reporter<'_>) {
+    let Some(amount) = &claim.resources.requests.storage else { return };
+    if let Some(doubt) = doubt_about("storage", amount).or_else(|| small_volume(need, amount)) {
+        report.warn_once(&path.field("resources.requests.storage"), doubt);
     }
 }
 
@@ -142,39 +129,24 @@ fn doubt_about(resource: &str, amount: &Quantity) -> Option<String> {
     Some(format!("{resource} {} {problem}; {advice}", quote(&amount.0)))
 }
 
-/// Explains why an amount is too small for the program that gets it, which the path shows.
-fn shortage(path: &Path<'_>, amount: &Quantity) -> Option<String> {
-    let value = amount.value().map(|value| value.0).filter(|value| may_be_short(path, *value))?;
-    let (path, amount) = (path.to_string(), quote(&amount.0));
-    if value < LEAST_CPU {
-        let is_limit = path.ends_with(".resources.limits[cpu]");
-        return is_limit.then(|| format!("cpu limit {amount}: the program hardly runs; use 100m or more"));
-    }
-    if let Some(container) = path.strip_suffix(".resources.limits[memory]") {
-        if container.ends_with(".postgres") {
-            return Some(format!("memory limit {amount}: PostgreSQL is killed under load; use 1Gi or more"));
+/// Explains why a limit is too low for the program whose resources are at this path.
+fn low_limit(resources: &Path<'_>, resource: &str, amount: &Quantity) -> Option<String> {
+    let Nanos(value) = amount.value().filter(|value| value.0 > 0)?;
+    let problem = match resource {
+        "cpu" if value < LEAST_CPU => "the program hardly runs; use 100m or more",
+        "memory" if value < LEAST_OF_POSTGRES && resources.is_below("postgres") => {
+            "PostgreSQL is killed under load; use 1Gi or more"
         }
-        return (value < LEAST_OF_OTHERS)
-            .then(|| format!("memory limit {amount}: the program is killed; use 64Mi or more"));
-    }
-    let volume = path.strip_suffix(".resources.requests.storage")?;
-    let (least, need) = if ETCD_VOLUMES.contains(&volume) {
-        (LEAST_OF_ETCD, "etcd reserves for its WAL")
-    } else if volume.ends_with(".dataVolumeClaimTemplate") {
-        (LEAST_OF_DATA, "an empty database and its WAL take")
-    } else {
-        (LEAST_OF_BACKUPS, "the backups of an empty database take")
+        "memory" if value < LEAST_OF_OTHERS => "the program is killed; use 64Mi or more",
+        _ => return None,
     };
-    (value < least).then(|| format!("storage {amount} is less than {need}; use 1Gi or more"))
+    Some(format!("{resource} limit {}: {problem}", quote(&amount.0)))
 }
 
-/// False for an amount that is certainly sufficient. A large cluster has thousands of them, and formatting their
-/// paths would take longer than all other rules together.
-fn may_be_short(path: &Path<'_>, value: i128) -> bool {
-    (1..LEAST_CPU).contains(&value)
-        || (LITTLE..LEAST_OF_OTHERS).contains(&value)
-        || (LITTLE..LEAST_OF_DATA).contains(&value) && path.mentions("storage")
-        || (LITTLE..LEAST_OF_POSTGRES).contains(&value) && path.mentions("postgres")
+/// Explains why a volume is too small for its content.
+fn small_volume(Need(least, content): Need, amount: &Quantity) -> Option<String> {
+    amount.value().filter(|value| (1..least).contains(&value.0))?;
+    Some(format!("storage {} is less than {content}; use 1Gi or more", quote(&amount.0)))
 }
 
 /// The probably intended quantity, if the number has no suffix or `m`, which means thousandths.
@@ -202,7 +174,7 @@ fn is_number(text: &str) -> bool {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{doubt_about, shortage};
+    use super::{BACKUPS, doubt_about, low_limit, need, small_volume};
     use crate::document::path::Path;
     use crate::engine::testing::create;
     use crate::testing::{Edit, FULL, SHORT, edit, volume};
@@ -286,35 +258,37 @@ mod tests {
     }
 
     #[test]
-    fn quantities_below_the_minimum_are_found() {
-        const POSTGRES: &str = "spec.pools[0].postgres.resources.limits[memory]";
-        const ADMIN: &str = "spec.resources.limits[memory]";
-        const ETCD: &str =
-            "spec.globalTopoServer.managedSpec.dataVolumeClaimTemplate.resources.requests.storage";
-        const DATA: &str = "spec.pools[0].dataVolumeClaimTemplate.resources.requests.storage";
-        const BACKUPS: &str = "spec.backup.filesystem.volumeClaimTemplate.resources.requests.storage";
-        for (path, amount, is_short) in [
-            (POSTGRES, "256Mi", true),
-            (POSTGRES, "512Mi", false),
-            (POSTGRES, "0", false),
-            ("spec.pools[0].postgres.resources.requests[memory]", "32Mi", false),
-            ("spec.resources.limits[cpu]", "1m", true),
-            ("spec.resources.limits[cpu]", "10m", false),
-            ("spec.resources.limits[cpu]", "0", false),
-            ("spec.resources.requests[cpu]", "1m", false),
-            (ADMIN, "5Mi", true),
-            (ADMIN, "10Mi", false),
-            (ETCD, "50Mi", true),
-            (ETCD, "128Mi", false),
-            ("spec.dataVolumeClaimTemplate.resources.requests.storage", "50Mi", true),
-            (DATA, "150Mi", true),
-            (DATA, "160Mi", false),
-            (BACKUPS, "50Mi", true),
-            (BACKUPS, "128Mi", false),
+    fn limits_below_the_minimum_are_found() {
+        for (container, resource, amount, is_low) in [
+            ("spec.postgres", "memory", "256Mi", true),
+            ("spec.postgres", "memory", "512Mi", false),
+            ("spec.postgres", "memory", "0", false),
+            ("spec.postgresExporter", "memory", "256Mi", false),
+            ("spec", "cpu", "1m", true),
+            ("spec", "cpu", "10m", false),
+            ("spec", "cpu", "0", false),
+            ("spec", "memory", "5Mi", true),
+            ("spec", "memory", "10Mi", false),
         ] {
-            let found = shortage(&Path::new(path), &amount.into());
-            assert_eq!(found.is_some(), is_short, "{path} {amount}: {found:?}");
+            let found = low_limit(&Path::new(container).field("resources"), resource, &amount.into());
+            assert_eq!(found.is_some(), is_low, "{container} {resource} {amount}: {found:?}");
         }
+    }
+
+    #[test]
+    fn volumes_below_the_minimum_are_found() {
+        let (pools, etcd) = (Path::new("spec.pools"), Path::new("spec.globalTopoServer.managedSpec"));
+        for (owner, amount, is_small) in [
+            (etcd, "50Mi", true),
+            (etcd, "128Mi", false),
+            (Path::new("spec"), "128Mi", false),
+            (pools.item(0, "a"), "150Mi", true),
+            (pools.item(0, "a"), "160Mi", false),
+        ] {
+            let found = small_volume(need(&owner.field("dataVolumeClaimTemplate")), &amount.into());
+            assert_eq!(found.is_some(), is_small, "{owner} {amount}: {found:?}");
+        }
+        assert!(small_volume(BACKUPS, &"50Mi".into()).is_some());
     }
 
     #[test]

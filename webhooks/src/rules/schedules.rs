@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
-use multigres_crds::defaults::{DIFFERENTIAL_BACKUPS, FULL_BACKUPS};
+use multigres_crds::defaults::{BACKUP_CRON, DIFFERENTIAL_BACKUPS, FULL_BACKUPS};
 use multigres_crds::names::is_dns_label;
 use multigres_crds::resolve::backup_setting;
 use multigres_crds::revision::REVISION_3;
@@ -22,8 +22,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::{Database, View};
 use crate::knowledge::lookup::Known;
-use crate::report::{Reason, quote};
-use crate::rules::text::and_more;
+use crate::report::{Reason, and_more, quote};
 use crate::rules::volumes::manages_databases;
 
 rule!(
@@ -56,7 +55,10 @@ fn legal_times(path: &Path<'_>, backup: &Backup, report: &mut Reporter<'_>) {
 }
 
 fn legal_time(path: &Path<'_>, cron: &str, zone: Option<&str>, report: &mut Reporter<'_>) {
-    if let Err(problem) = Schedule::parse(cron, None) {
+    // Most clusters have the default, and parsing takes a twentieth of a small review.
+    if cron != BACKUP_CRON
+        && let Err(problem) = Schedule::parse(cron, None)
+    {
         report.error(&path.field("cron"), Reason::Invalid, cron, format!("{} {problem}", quote(cron)));
     }
     if let Some((zone, problem)) = zone.and_then(|zone| Some((zone, schedule::zone(Some(zone)).err()?))) {

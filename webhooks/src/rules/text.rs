@@ -1,7 +1,6 @@
 //! Phrases that several rules, and the command line, use.
 
-use crate::document::path::FieldPath;
-use crate::report::{Report, quote};
+use crate::report::quote;
 
 /// The most similar existing name, if one is similar enough.
 pub(super) fn suggestion<'n>(name: &str, existing: impl Iterator<Item = &'n str>) -> Option<String> {
@@ -43,21 +42,6 @@ pub fn count(number: impl Into<i64>, thing: &str) -> String {
     }
 }
 
-/// Formats the number of further items, if there are any.
-pub(super) fn and_more(others: usize) -> String {
-    match others {
-        0 => String::new(),
-        others => format!(" and {others} more"),
-    }
-}
-
-/// Appends the first affected field to a warning, and the number of others. Names replace a path that is too long.
-pub(super) fn with_field(warning: &str, field: &FieldPath, others: usize) -> String {
-    let with = |field: &str| format!("{warning} ({field}{})", and_more(others));
-    let (text, place) = (with(&field.to_string()), field.in_words().0);
-    if text.chars().count() <= Report::MAX_WARNING || place.is_empty() { text } else { with(&place) }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -71,22 +55,6 @@ mod tests {
         assert_eq!(advice("us-est-1", cells()), "did you mean \"us-east-1\"?");
         assert_eq!(advice("frankfurt", cells()), "there is \"us-east-1\" or \"us-west-2\"");
         assert_eq!(advice("a", std::iter::empty()), "there is none");
-    }
-
-    #[test]
-    fn a_warning_names_its_field_in_120_characters() {
-        let field =
-            |field: &str| FieldPath::parse("spec.databases.templates").item(0, "ledger").fields(field);
-        let long = field("spec.postgresExporter.resources.limits.memory");
-        let short = field("spec.backup");
-        let doubt = "is less than a byte; did you mean \"512Mi\", or is it a number of bytes";
-        for (path, others, expected) in [
-            (&short, 0, format!("{doubt} (spec.databases.templates[0].spec.backup)")),
-            (&long, 0, format!("{doubt} (ledger postgresExporter)")),
-            (&long, 1, format!("{doubt} (ledger postgresExporter and 1 more)")),
-        ] {
-            assert_eq!(with_field(doubt, path, others), expected);
-        }
     }
 
     #[test]
