@@ -17,8 +17,8 @@ mod topology;
 
 pub use backups::{backup, backup_location, backup_setting, configured_backup_location, default_backup};
 pub use children::{
-    ChildType, Children, children, children_without_shards, is_managed, section_is_managed, shards,
-    topology_is_managed,
+    ChildField, ChildType, Children, children, children_without_shards, is_managed, section_is_managed,
+    shards, topology_is_managed,
 };
 pub use gateway::reads_port;
 pub use images::{image_name, image_tag, pgctld_image, pooler_image, postgres_image};

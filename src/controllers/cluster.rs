@@ -8,6 +8,7 @@ use kube::runtime::controller::Action;
 use kube::runtime::reflector::ObjectRef;
 use kube::runtime::watcher::Event;
 use kube::{Resource, ResourceExt};
+use multigres_crds::children_by;
 use multigres_crds::kind::{ChildKind, Kind};
 use multigres_crds::labels;
 use multigres_crds::resolve::{self, ChildType, Children};
@@ -226,10 +227,7 @@ async fn view(
         external_topology,
         children: Children {
             topo_server: existing.desired().pop(),
-            admin: existing.first(),
-            orch: existing.first(),
-            cells: existing.all(),
-            shards: existing.all(),
+            ..children_by!(K => existing.all::<K>())
         },
         expected_cells: children.cells.iter().map(|cell| cell.spec.cell.clone()).collect(),
         expected_databases: expected_databases(children),
@@ -279,10 +277,6 @@ impl ExistingChildren<'_> {
         let mut children: Vec<K> = cached.iter().map(|child| child.as_ref().clone()).collect();
         children.sort_by_key(ResourceExt::name_any);
         children
-    }
-
-    fn first<K: ChildType + StoredKind + Clone>(&self) -> Option<K> {
-        self.all().into_iter().next()
     }
 
     fn desired<K: ChildType + StoredKind + Clone>(&self) -> Vec<K> {

@@ -9,7 +9,7 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::{HasKind, Kind, StoredObject};
 use multigres_crds::resolve::{ChildType, Children};
 use multigres_crds::v1alpha1::*;
-use multigres_crds::{kinds, labels, with_type};
+use multigres_crds::{children_by, kinds, labels, with_type};
 use tokio_util::sync::CancellationToken;
 
 use crate::memory::PerObject;
@@ -138,13 +138,7 @@ impl Stores {
 
     /// The children that a cluster controls, in the form in which they are resolved from a spec.
     pub fn controlled_children(&self, cluster: &MultigresCluster) -> Children {
-        Children {
-            topo_server: resolved(&self.topo_server, cluster).pop(),
-            admin: resolved(&self.admin, cluster).pop(),
-            orch: resolved(&self.orch, cluster).pop(),
-            cells: resolved(&self.cells, cluster),
-            shards: resolved(&self.shards, cluster),
-        }
+        children_by!(K => resolved(self.of::<K>(), cluster))
     }
 
     /// Triggers the reconciliation of an object of any kind.

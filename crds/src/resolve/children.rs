@@ -39,6 +39,40 @@ impl Children {
     }
 }
 
+/// Creates [`Children`] from an expression that lists the children of a type: `children_by!(K => cached::<K>())`.
+#[macro_export]
+macro_rules! children_by {
+    ($type:ident => $list:expr) => {
+        $crate::kinds!([$crate::children_by] ($type => $list))
+    };
+    (($type:ident => $list:expr) written $written:tt children { $($child:ident, $field:ident;)+ }) => {
+        $crate::resolve::Children {
+            $($field: {
+                type $type = $crate::v1alpha1::$child;
+                $crate::resolve::ChildField::from_list($list)
+            },)+
+        }
+    };
+}
+
+/// A field of [`Children`]: a list, or a child of which a cluster has at most one.
+pub trait ChildField<K> {
+    /// Keeps as many of the children as the field can hold.
+    fn from_list(children: Vec<K>) -> Self;
+}
+
+impl<K> ChildField<K> for Vec<K> {
+    fn from_list(children: Vec<K>) -> Self {
+        children
+    }
+}
+
+impl<K> ChildField<K> for Option<K> {
+    fn from_list(children: Vec<K>) -> Self {
+        children.into_iter().next()
+    }
+}
+
 /// A type of child.
 pub trait ChildType: HasKind + Sized {
     /// Its kind.
