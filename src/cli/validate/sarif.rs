@@ -1,12 +1,13 @@
 //! Prints findings as SARIF 2.1.0, with the parts that code scanning uses.
-//!
-//! The crate `serde-sarif` would not make this shorter, and it generates code during each build.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use serde_json::{Value, json};
+use serde_sarif::sarif::{
+    self, ArtifactLocation, Location, PhysicalLocation, Region, ReportingConfiguration, ReportingDescriptor,
+    ResultLevel, Run, Sarif, ToolComponent,
+};
 
 use super::judgment::{Judgment, Remark, Severity};
 use super::{CheckedInput, rules};
@@ -18,7 +19,7 @@ const SCHEMA: &str =
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// All findings as one run.
-pub fn log(review: &CheckedInput) -> Value {
+pub fn log(review: &CheckedInput) -> Sarif {
     let mut levels: BTreeMap<&'static str, Severity> = BTreeMap::new();
     for finding in review.judgments.iter().flat_map(Judgment::findings) {
         let level = levels.entry(finding.id).or_insert(finding.level);
@@ -30,49 +31,51 @@ pub fn log(review: &CheckedInput) -> Value {
         .iter()
         .flat_map(|judgment| judgment.findings().map(move |finding| (judgment, finding)));
     let results = findings.map(|(judgment, finding)| result(judgment, &finding, index(finding.id)));
-    let driver = json!({
-        "name": env!("CARGO_PKG_NAME"),
-        "version": env!("CARGO_PKG_VERSION"),
-        "informationUri": env!("CARGO_PKG_REPOSITORY"),
-        "rules": levels.iter().map(|(&id, &level)| rule(id, level)).collect::<Vec<_>>(),
+    let driver = ToolComponent::builder()
+        .name(env!("CARGO_PKG_NAME"))
+        .version(env!("CARGO_PKG_VERSION"))
+        .information_uri(env!("CARGO_PKG_REPOSITORY"))
+        .rules(levels.iter().map(|(&id, &level)| rule(id, level)).collect::<Vec<_>>())
+        .build();
+    let run =
+        Run::builder().tool(driver).column_kind("unicodeCodePoints").results(results.collect::<Vec<_>>());
+    Sarif::builder().schema(SCHEMA).version("2.1.0").runs(vec![run.build()]).build()
+}
+
+fn rule(id: &'static str, level: Severity) -> ReportingDescriptor {
+    ReportingDescriptor::builder()
+        .id(id)
+        .short_description(&rules::summary(id).to_owned())
+        .help_uri(rules::help(id))
+        .default_configuration(ReportingConfiguration::builder().level(level.as_str()).build())
+        .build()
+}
+
+fn result(judgment: &Judgment, finding: &Remark<'_>, rule_index: usize) -> sarif::Result {
+    let file = ArtifactLocation::builder().uri(uri(Path::new(&judgment.file.name))).build();
+    let region = finding.span.map(|span| {
+        Region::builder()
+            .start_line(number(span.line))
+            .start_column(number(span.column))
+            .end_line(number(span.line))
+            .end_column(number(span.end_column(&judgment.file.text)))
+            .build()
     });
-    json!({
-        "$schema": SCHEMA,
-        "version": "2.1.0",
-        "runs": [{
-            "tool": {"driver": driver},
-            "columnKind": "unicodeCodePoints",
-            "results": results.collect::<Vec<_>>(),
-        }],
-    })
+    let location = PhysicalLocation { region, ..PhysicalLocation::builder().artifact_location(file).build() };
+    sarif::Result::builder()
+        .rule_id(finding.id)
+        .rule_index(number(rule_index))
+        .level(match finding.level {
+            Severity::Error => ResultLevel::Error,
+            Severity::Warning => ResultLevel::Warning,
+        })
+        .message(&finding.message.to_string())
+        .locations(vec![Location::builder().physical_location(location).build()])
+        .build()
 }
 
-fn rule(id: &'static str, level: Severity) -> Value {
-    json!({
-        "id": id,
-        "shortDescription": {"text": rules::summary(id)},
-        "helpUri": rules::help(id),
-        "defaultConfiguration": {"level": level.as_str()},
-    })
-}
-
-fn result(judgment: &Judgment, finding: &Remark<'_>, rule_index: usize) -> Value {
-    let mut location = json!({"artifactLocation": {"uri": uri(Path::new(&judgment.file.name))}});
-    if let Some(span) = finding.span {
-        location["region"] = json!({
-            "startLine": span.line,
-            "startColumn": span.column,
-            "endLine": span.line,
-            "endColumn": span.end_column(&judgment.file.text),
-        });
-    }
-    json!({
-        "ruleId": finding.id,
-        "ruleIndex": rule_index,
-        "level": finding.level.as_str(),
-        "message": {"text": finding.message.to_string()},
-        "locations": [{"physicalLocation": location}],
-    })
+fn number(position: impl TryInto<i64>) -> i64 {
+    position.try_into().unwrap_or(i64::MAX)
 }
 
 /// The URI of a file. Relative paths stay relative to the working directory, as code scanning expects.
