@@ -25,7 +25,7 @@ mod sql;
 #[cfg(test)]
 pub(crate) mod testing;
 
-use futures::future::BoxFuture;
+use async_trait::async_trait;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, TopologyReference, Truth};
 
 pub use backups::{BackupOrder, Expiry, LONGEST_BACKUP, StoredBackup};
@@ -42,6 +42,7 @@ pub use roles::{HiddenFault, PoolerState, Role, Roles};
 ///
 /// Each call has a time limit and returns only observed facts. Everything else is unknown, never guessed. By
 /// default, a client observes and writes nothing.
+#[async_trait]
 pub trait Topology: Send + Sync + 'static {
     /// True if this client cannot observe anything.
     fn is_absent(&self) -> bool {
@@ -49,172 +50,138 @@ pub trait Topology: Send + Sync + 'static {
     }
 
     /// True if a topology server answers.
-    fn reachable<'a>(&'a self, _topology: &'a Access) -> BoxFuture<'a, Truth> {
-        answer(Truth::Unknown)
+    async fn reachable(&self, _topology: &Access) -> Truth {
+        Truth::Unknown
     }
 
     /// Members and alarms of an etcd, as reported by a quorum.
-    fn etcd<'a>(&'a self, _topology: &'a Access) -> BoxFuture<'a, Result<EtcdState, Error>> {
-        answer(Err(Error::Absent))
+    async fn etcd(&self, _topology: &Access) -> Result<EtcdState, Error> {
+        Err(Error::Absent)
     }
 
     /// Changes the members of an etcd.
-    fn change_members<'a>(
-        &'a self,
-        _topology: &'a Access,
-        _change: &'a MemberChange,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        answer(Err(Error::Absent))
+    async fn change_members(&self, _topology: &Access, _change: &MemberChange) -> Result<(), Error> {
+        Err(Error::Absent)
     }
 
     /// The roles in a shard.
-    fn roles<'a>(&'a self, _global: &'a Access, _shard: &'a MultiShardSpec) -> BoxFuture<'a, Roles> {
-        answer(Roles::default())
+    async fn roles(&self, _global: &Access, _shard: &MultiShardSpec) -> Roles {
+        Roles::default()
     }
 
     /// Writes the record of a cell if it is missing or different.
-    fn ensure_cell<'a>(
-        &'a self,
-        _global: &'a Access,
-        _cell: &'a MultiCellSpec,
-    ) -> BoxFuture<'a, Result<RecordWrite, Error>> {
-        answer(Err(Error::Absent))
+    async fn ensure_cell(&self, _global: &Access, _cell: &MultiCellSpec) -> Result<RecordWrite, Error> {
+        Err(Error::Absent)
     }
 
     /// Writes the record of a shard's database if it is missing or different, and if this shard is responsible for
     /// it.
-    fn ensure_database<'a>(
-        &'a self,
-        _global: &'a Access,
-        _shard: &'a MultiShardSpec,
-    ) -> BoxFuture<'a, Result<RecordWrite, Error>> {
-        answer(Err(Error::Absent))
+    async fn ensure_database(&self, _global: &Access, _shard: &MultiShardSpec) -> Result<RecordWrite, Error> {
+        Err(Error::Absent)
     }
 
     /// Removes the record of a cell, if it still has the operator's values.
-    fn remove_cell<'a>(
-        &'a self,
-        _global: &'a Access,
-        _cell: &'a MultiCellSpec,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        answer(Err(Error::Absent))
+    async fn remove_cell(&self, _global: &Access, _cell: &MultiCellSpec) -> Result<(), Error> {
+        Err(Error::Absent)
     }
 
     /// Removes the record of a shard's database, if this shard is responsible for it and it still has the operator's
     /// values.
-    fn remove_database<'a>(
-        &'a self,
-        _global: &'a Access,
-        _shard: &'a MultiShardSpec,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        answer(Err(Error::Absent))
+    async fn remove_database(&self, _global: &Access, _shard: &MultiShardSpec) -> Result<(), Error> {
+        Err(Error::Absent)
     }
 
     /// Removes a pooler that will not return: its record, and its membership in the cohort, so that commits no longer
     /// depend on it. Multigres does not do this itself.
-    fn remove_pooler<'a>(
-        &'a self,
-        _global: &'a Access,
-        _shard: &'a MultiShardSpec,
-        _pooler: &'a Id,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        answer(Err(Error::Absent))
+    async fn remove_pooler(
+        &self,
+        _global: &Access,
+        _shard: &MultiShardSpec,
+        _pooler: &Id,
+    ) -> Result<(), Error> {
+        Err(Error::Absent)
     }
 
     /// Removes a pooler from the cohort of a shard, so that the primary no longer counts its copies. The pooler
     /// stays registered.
-    fn remove_from_cohort<'a>(
-        &'a self,
-        _global: &'a Access,
-        _shard: &'a MultiShardSpec,
-        _pooler: &'a Id,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        answer(Err(Error::Absent))
+    async fn remove_from_cohort(
+        &self,
+        _global: &Access,
+        _shard: &MultiShardSpec,
+        _pooler: &Id,
+    ) -> Result<(), Error> {
+        Err(Error::Absent)
     }
 
     /// Makes a pooler discard the WAL that its primary does not have. Returns when this is done, which may take long.
-    fn rewind_pooler<'a>(
-        &'a self,
-        _global: &'a Access,
-        _shard: &'a MultiShardSpec,
-        _pooler: &'a Id,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        answer(Err(Error::Absent))
+    async fn rewind_pooler(
+        &self,
+        _global: &Access,
+        _shard: &MultiShardSpec,
+        _pooler: &Id,
+    ) -> Result<(), Error> {
+        Err(Error::Absent)
     }
 
     /// The backups of a shard, oldest first, as reported by an instance that follows the primary.
-    fn backups<'a>(
-        &'a self,
-        _global: &'a Access,
-        _shard: &'a MultiShardSpec,
-    ) -> BoxFuture<'a, Result<Vec<StoredBackup>, Error>> {
-        answer(Err(Error::Absent))
+    async fn backups(&self, _global: &Access, _shard: &MultiShardSpec) -> Result<Vec<StoredBackup>, Error> {
+        Err(Error::Absent)
     }
 
     /// Makes a pooler back up its shard, and returns the id of the backup. The pooler cancels the backup if this
     /// future is dropped.
-    fn back_up<'a>(
-        &'a self,
-        _global: &'a Access,
-        _order: &'a BackupOrder,
-    ) -> BoxFuture<'a, Result<String, Error>> {
-        answer(Err(Error::Absent))
+    async fn back_up(&self, _global: &Access, _order: &BackupOrder) -> Result<String, Error> {
+        Err(Error::Absent)
     }
 
     /// Asks a pooler for the backup of a job. It answers only while it takes no backup itself.
-    fn find_backup<'a>(
-        &'a self,
-        _global: &'a Access,
-        _pooler: &'a Id,
-        _job: &'a str,
-    ) -> BoxFuture<'a, Result<Option<StoredBackup>, Error>> {
-        answer(Err(Error::Absent))
+    async fn find_backup(
+        &self,
+        _global: &Access,
+        _pooler: &Id,
+        _job: &str,
+    ) -> Result<Option<StoredBackup>, Error> {
+        Err(Error::Absent)
     }
 
     /// Makes a pooler expire backups of its shard. Returns the ids of the removed ones.
-    fn expire_backups<'a>(
-        &'a self,
-        _global: &'a Access,
-        _pooler: &'a Id,
-        _expiry: &'a Expiry,
-    ) -> BoxFuture<'a, Result<Vec<String>, Error>> {
-        answer(Err(Error::Absent))
+    async fn expire_backups(
+        &self,
+        _global: &Access,
+        _pooler: &Id,
+        _expiry: &Expiry,
+    ) -> Result<Vec<String>, Error> {
+        Err(Error::Absent)
     }
 
     /// The WAL segment that the primary of a shard fails to archive, if there is one.
-    fn failed_segment<'a>(
-        &'a self,
-        _global: &'a Access,
-        _shard: &'a MultiShardSpec,
-    ) -> BoxFuture<'a, Result<Option<String>, Error>> {
-        answer(Err(Error::Absent))
+    async fn failed_segment(
+        &self,
+        _global: &Access,
+        _shard: &MultiShardSpec,
+    ) -> Result<Option<String>, Error> {
+        Err(Error::Absent)
     }
 
     /// Runs SQL on the primary of a shard as the superuser, in one transaction. Returns the first value, if the first
     /// statement has a result.
-    fn execute<'a>(
-        &'a self,
-        _global: &'a Access,
-        _shard: &'a MultiShardSpec,
+    async fn execute(
+        &self,
+        _global: &Access,
+        _shard: &MultiShardSpec,
         _statements: String,
-    ) -> BoxFuture<'a, Result<Option<String>, Error>> {
-        answer(Err(Error::Absent))
+    ) -> Result<Option<String>, Error> {
+        Err(Error::Absent)
     }
 
     /// Lets all poolers of a shard open spare connections to PostgreSQL, before the password of the superuser changes.
-    fn open_connections<'a>(&'a self, _global: &'a Access, _shard: &'a MultiShardSpec) -> BoxFuture<'a, ()> {
-        answer(())
-    }
+    async fn open_connections(&self, _global: &Access, _shard: &MultiShardSpec) {}
 
     /// Makes an orchestrator of a cell handle a failed primary now, without its usual delay. Returns the problems
     /// that remain, or None if the orchestrator received the call but did not answer. Call it again until there are
     /// none. If an error is returned, no orchestrator of the cell has received the call.
-    fn trigger_recovery<'a>(
-        &'a self,
-        _global: &'a Access,
-        _cell: &'a str,
-    ) -> BoxFuture<'a, Result<Option<Vec<String>>, Error>> {
-        answer(Err(Error::Absent))
+    async fn trigger_recovery(&self, _global: &Access, _cell: &str) -> Result<Option<Vec<String>>, Error> {
+        Err(Error::Absent)
     }
 }
 
@@ -255,10 +222,7 @@ pub enum RecordWrite {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Absent;
 
-fn answer<'a, T: Send + 'a>(value: T) -> BoxFuture<'a, T> {
-    Box::pin(std::future::ready(value))
-}
-
+#[async_trait]
 impl Topology for Absent {
     fn is_absent(&self) -> bool {
         true

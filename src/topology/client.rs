@@ -4,7 +4,8 @@
 
 use std::time::Duration;
 
-use futures::future::{BoxFuture, join_all};
+use async_trait::async_trait;
+use futures::future::join_all;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, Truth};
 use prost::Message;
 
@@ -222,186 +223,113 @@ fn leader_of(poolers: &[ObservedPooler]) -> Result<CohortLeader<'_>, Error> {
     cohort_leader(poolers).ok_or_else(|| Error::NotRegistered { what: "a leader of the shard".to_owned() })
 }
 
+#[async_trait]
 impl Topology for Client {
-    fn reachable<'a>(&'a self, topology: &'a Access) -> BoxFuture<'a, Truth> {
-        Box::pin(async {
-            // The key need not exist. Like every read of the components, this needs a quorum.
-            let answer = async { topology.etcd()?.get(&topology.root).await };
-            answer.await.inspect_err(|error| tracing::debug!(%error, "the topology")).is_ok().into()
-        })
+    async fn reachable(&self, topology: &Access) -> Truth {
+        // The key need not exist. Like every read of the components, this needs a quorum.
+        let answer = async { topology.etcd()?.get(&topology.root).await };
+        answer.await.inspect_err(|error| tracing::debug!(%error, "the topology")).is_ok().into()
     }
 
-    fn etcd<'a>(&'a self, topology: &'a Access) -> BoxFuture<'a, Result<EtcdState, Error>> {
-        Box::pin(async { topology.etcd()?.state().await })
+    async fn etcd(&self, topology: &Access) -> Result<EtcdState, Error> {
+        topology.etcd()?.state().await
     }
 
-    fn change_members<'a>(
-        &'a self,
-        topology: &'a Access,
-        change: &'a MemberChange,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        Box::pin(async move {
-            let etcd = topology.etcd()?;
-            match change {
-                MemberChange::Remove(id) => etcd.remove_member(*id).await,
-                MemberChange::AddLearner(url) => etcd.add_learner(url).await,
-                MemberChange::Promote(id) => etcd.promote_member(*id).await,
-            }
-        })
+    async fn change_members(&self, topology: &Access, change: &MemberChange) -> Result<(), Error> {
+        let etcd = topology.etcd()?;
+        match change {
+            MemberChange::Remove(id) => etcd.remove_member(*id).await,
+            MemberChange::AddLearner(url) => etcd.add_learner(url).await,
+            MemberChange::Promote(id) => etcd.promote_member(*id).await,
+        }
     }
 
-    fn roles<'a>(&'a self, global: &'a Access, shard: &'a MultiShardSpec) -> BoxFuture<'a, Roles> {
-        Box::pin(observe_roles(global, shard))
+    async fn roles(&self, global: &Access, shard: &MultiShardSpec) -> Roles {
+        observe_roles(global, shard).await
     }
 
-    fn ensure_cell<'a>(
-        &'a self,
-        global: &'a Access,
-        cell: &'a MultiCellSpec,
-    ) -> BoxFuture<'a, Result<RecordWrite, Error>> {
-        Box::pin(async { Record::of_cell(global, cell).ensure(&global.etcd()?).await })
+    async fn ensure_cell(&self, global: &Access, cell: &MultiCellSpec) -> Result<RecordWrite, Error> {
+        Record::of_cell(global, cell).ensure(&global.etcd()?).await
     }
 
-    fn ensure_database<'a>(
-        &'a self,
-        global: &'a Access,
-        shard: &'a MultiShardSpec,
-    ) -> BoxFuture<'a, Result<RecordWrite, Error>> {
-        Box::pin(async {
-            match Record::of_database(global, shard) {
-                Some(record) => record.ensure(&global.etcd()?).await,
-                None => Ok(RecordWrite::Unchanged),
-            }
-        })
+    async fn ensure_database(&self, global: &Access, shard: &MultiShardSpec) -> Result<RecordWrite, Error> {
+        match Record::of_database(global, shard) {
+            Some(record) => record.ensure(&global.etcd()?).await,
+            None => Ok(RecordWrite::Unchanged),
+        }
     }
 
-    fn remove_cell<'a>(
-        &'a self,
-        global: &'a Access,
-        cell: &'a MultiCellSpec,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        Box::pin(async { Record::of_cell(global, cell).remove(&global.etcd()?).await })
+    async fn remove_cell(&self, global: &Access, cell: &MultiCellSpec) -> Result<(), Error> {
+        Record::of_cell(global, cell).remove(&global.etcd()?).await
     }
 
-    fn remove_database<'a>(
-        &'a self,
-        global: &'a Access,
-        shard: &'a MultiShardSpec,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        Box::pin(async {
-            match Record::of_database(global, shard) {
-                Some(record) => record.remove(&global.etcd()?).await,
-                None => Ok(()),
-            }
-        })
+    async fn remove_database(&self, global: &Access, shard: &MultiShardSpec) -> Result<(), Error> {
+        match Record::of_database(global, shard) {
+            Some(record) => record.remove(&global.etcd()?).await,
+            None => Ok(()),
+        }
     }
 
-    fn remove_pooler<'a>(
-        &'a self,
-        global: &'a Access,
-        shard: &'a MultiShardSpec,
-        pooler: &'a Id,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        Box::pin(async {
-            remove_from_cohort(global, shard, pooler).await?;
-            let cell = global.cell(&pooler.cell).await?;
-            cell.etcd()?.delete(&pooler_key(&cell.root, pooler)).await
-        })
+    async fn remove_pooler(&self, global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {
+        remove_from_cohort(global, shard, pooler).await?;
+        let cell = global.cell(&pooler.cell).await?;
+        cell.etcd()?.delete(&pooler_key(&cell.root, pooler)).await
     }
 
-    fn remove_from_cohort<'a>(
-        &'a self,
-        global: &'a Access,
-        shard: &'a MultiShardSpec,
-        pooler: &'a Id,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        Box::pin(remove_from_cohort(global, shard, pooler))
+    async fn remove_from_cohort(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        pooler: &Id,
+    ) -> Result<(), Error> {
+        remove_from_cohort(global, shard, pooler).await
     }
 
-    fn rewind_pooler<'a>(
-        &'a self,
-        global: &'a Access,
-        shard: &'a MultiShardSpec,
-        pooler: &'a Id,
-    ) -> BoxFuture<'a, Result<(), Error>> {
-        Box::pin(rewind(global, shard, pooler))
+    async fn rewind_pooler(&self, global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {
+        rewind(global, shard, pooler).await
     }
 
-    fn backups<'a>(
-        &'a self,
-        global: &'a Access,
-        shard: &'a MultiShardSpec,
-    ) -> BoxFuture<'a, Result<Vec<StoredBackup>, Error>> {
-        Box::pin(async {
-            let (poolers, _) = observe_poolers(global, shard).await;
-            // Ask a standby, because listing backups blocks a pooler.
-            let follower = poolers.iter().find(|observed| observed.streams());
-            let follower = follower.ok_or_else(|| Error::NotRegistered { what: "a standby".to_owned() })?;
-            backups::list(follower.record()).await
-        })
+    async fn backups(&self, global: &Access, shard: &MultiShardSpec) -> Result<Vec<StoredBackup>, Error> {
+        let (poolers, _) = observe_poolers(global, shard).await;
+        // Ask a standby, because listing backups blocks a pooler.
+        let follower = poolers.iter().find(|observed| observed.streams());
+        let follower = follower.ok_or_else(|| Error::NotRegistered { what: "a standby".to_owned() })?;
+        backups::list(follower.record()).await
     }
 
-    fn back_up<'a>(
-        &'a self,
-        global: &'a Access,
-        order: &'a BackupOrder,
-    ) -> BoxFuture<'a, Result<String, Error>> {
-        Box::pin(async { backups::back_up(&global.pooler(&order.pooler).await?, order).await })
+    async fn back_up(&self, global: &Access, order: &BackupOrder) -> Result<String, Error> {
+        backups::back_up(&global.pooler(&order.pooler).await?, order).await
     }
 
-    fn find_backup<'a>(
-        &'a self,
-        global: &'a Access,
-        id: &'a Id,
-        job: &'a str,
-    ) -> BoxFuture<'a, Result<Option<StoredBackup>, Error>> {
-        Box::pin(async { backups::find(&global.pooler(id).await?, job).await })
+    async fn find_backup(&self, global: &Access, id: &Id, job: &str) -> Result<Option<StoredBackup>, Error> {
+        backups::find(&global.pooler(id).await?, job).await
     }
 
-    fn expire_backups<'a>(
-        &'a self,
-        global: &'a Access,
-        id: &'a Id,
-        expiry: &'a Expiry,
-    ) -> BoxFuture<'a, Result<Vec<String>, Error>> {
-        Box::pin(async { backups::expire(&global.pooler(id).await?, expiry).await })
+    async fn expire_backups(&self, global: &Access, id: &Id, expiry: &Expiry) -> Result<Vec<String>, Error> {
+        backups::expire(&global.pooler(id).await?, expiry).await
     }
 
-    fn failed_segment<'a>(
-        &'a self,
-        global: &'a Access,
-        shard: &'a MultiShardSpec,
-    ) -> BoxFuture<'a, Result<Option<String>, Error>> {
-        Box::pin(async {
-            let (poolers, _) = observe_poolers(global, shard).await;
-            backups::failed_segment(leader_of(&poolers)?.pooler).await
-        })
+    async fn failed_segment(&self, global: &Access, shard: &MultiShardSpec) -> Result<Option<String>, Error> {
+        let (poolers, _) = observe_poolers(global, shard).await;
+        backups::failed_segment(leader_of(&poolers)?.pooler).await
     }
 
-    fn execute<'a>(
-        &'a self,
-        global: &'a Access,
-        shard: &'a MultiShardSpec,
+    async fn execute(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
         statements: String,
-    ) -> BoxFuture<'a, Result<Option<String>, Error>> {
-        Box::pin(async {
-            let (poolers, _) = observe_poolers(global, shard).await;
-            sql::execute(leader_of(&poolers)?.pooler, statements, TRANSACTION).await
-        })
+    ) -> Result<Option<String>, Error> {
+        let (poolers, _) = observe_poolers(global, shard).await;
+        sql::execute(leader_of(&poolers)?.pooler, statements, TRANSACTION).await
     }
 
-    fn open_connections<'a>(&'a self, global: &'a Access, shard: &'a MultiShardSpec) -> BoxFuture<'a, ()> {
-        Box::pin(async {
-            let (poolers, _) = observe_poolers(global, shard).await;
-            join_all(poolers.iter().map(|observed| sql::open_connections(observed.record()))).await;
-        })
+    async fn open_connections(&self, global: &Access, shard: &MultiShardSpec) {
+        let (poolers, _) = observe_poolers(global, shard).await;
+        join_all(poolers.iter().map(|observed| sql::open_connections(observed.record()))).await;
     }
 
-    fn trigger_recovery<'a>(
-        &'a self,
-        global: &'a Access,
-        cell: &'a str,
-    ) -> BoxFuture<'a, Result<Option<Vec<String>>, Error>> {
-        Box::pin(trigger_recovery(global, cell))
+    async fn trigger_recovery(&self, global: &Access, cell: &str) -> Result<Option<Vec<String>>, Error> {
+        trigger_recovery(global, cell).await
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
+use async_trait::async_trait;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, ListParams};
@@ -35,53 +35,46 @@ pub struct Joined {
     pub namespace: String,
 }
 
+#[async_trait]
 impl Topology for Joined {
-    fn reachable<'a>(&'a self, _: &'a Access) -> BoxFuture<'a, Truth> {
-        Box::pin(std::future::ready(Truth::True))
+    async fn reachable(&self, _: &Access) -> Truth {
+        Truth::True
     }
 
-    fn roles<'a>(&'a self, _: &'a Access, _: &'a MultiShardSpec) -> BoxFuture<'a, Roles> {
-        Box::pin(async {
-            let pods: Api<Pod> = Api::namespaced(self.client.clone(), &self.namespace);
-            let pods = pods
-                .list(&ListParams::default().labels("multigres.com/component=multipooler"))
-                .await
-                .unwrap();
-            let mut names: Vec<String> = pods.items.iter().map(ResourceExt::name_any).collect();
-            names.sort();
-            let member = |(i, pod): (usize, &String)| {
-                let role = if i == 0 { Role::Primary } else { Role::Standby };
-                let id = Id { name: pod.clone(), cell: "a".to_owned(), ..Id::default() };
-                let member = PoolerState {
-                    id,
-                    role: Some(role),
-                    streaming: true,
-                    in_cohort: true,
-                    ..PoolerState::default()
-                };
-                (pod.clone(), member)
+    async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
+        let pods: Api<Pod> = Api::namespaced(self.client.clone(), &self.namespace);
+        let pods =
+            pods.list(&ListParams::default().labels("multigres.com/component=multipooler")).await.unwrap();
+        let mut names: Vec<String> = pods.items.iter().map(ResourceExt::name_any).collect();
+        names.sort();
+        let member = |(i, pod): (usize, &String)| {
+            let role = if i == 0 { Role::Primary } else { Role::Standby };
+            let id = Id { name: pod.clone(), cell: "a".to_owned(), ..Id::default() };
+            let member = PoolerState {
+                id,
+                role: Some(role),
+                streaming: true,
+                in_cohort: true,
+                ..PoolerState::default()
             };
-            let members: BTreeMap<String, PoolerState> = names.iter().enumerate().map(member).collect();
-            Roles {
-                primary: names.first().cloned(),
-                serving_writes: Truth::True,
-                initialized: Truth::True,
-                members,
-                ..Roles::default()
-            }
-        })
+            (pod.clone(), member)
+        };
+        let members: BTreeMap<String, PoolerState> = names.iter().enumerate().map(member).collect();
+        Roles {
+            primary: names.first().cloned(),
+            serving_writes: Truth::True,
+            initialized: Truth::True,
+            members,
+            ..Roles::default()
+        }
     }
 
-    fn back_up<'a>(&'a self, _: &'a Access, _: &'a BackupOrder) -> BoxFuture<'a, Result<String, Error>> {
-        Box::pin(std::future::ready(Ok("20260101-020000F".to_owned())))
+    async fn back_up(&self, _: &Access, _: &BackupOrder) -> Result<String, Error> {
+        Ok("20260101-020000F".to_owned())
     }
 
-    fn trigger_recovery<'a>(
-        &'a self,
-        _: &'a Access,
-        _: &'a str,
-    ) -> BoxFuture<'a, Result<Option<Vec<String>>, Error>> {
-        Box::pin(std::future::ready(Ok(Some(Vec::new()))))
+    async fn trigger_recovery(&self, _: &Access, _: &str) -> Result<Option<Vec<String>>, Error> {
+        Ok(Some(Vec::new()))
     }
 }
 

@@ -45,11 +45,10 @@ async fn lost(topology: &dyn Topology, global: &Access, shard: &MultiShardSpec, 
 
 #[cfg(test)]
 mod tests {
-    use std::future::ready;
     use std::sync::atomic::AtomicUsize;
     use std::sync::atomic::Ordering::SeqCst;
 
-    use futures::future::BoxFuture;
+    use async_trait::async_trait;
 
     use super::*;
     use crate::topology::Roles;
@@ -60,13 +59,14 @@ mod tests {
         checks: AtomicUsize,
     }
 
+    #[async_trait]
     impl Topology for Terms {
-        fn roles<'a>(&'a self, _: &'a Access, _: &'a MultiShardSpec) -> BoxFuture<'a, Roles> {
+        async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
             let check = self.checks.fetch_add(1, SeqCst);
             let term = self.seen[check.min(self.seen.len() - 1)];
             let primary = term.map(|term| format!("pod-{term}"));
             let serving_writes = term.is_some().into();
-            Box::pin(ready(Roles { primary, term, serving_writes, ..Roles::default() }))
+            Roles { primary, term, serving_writes, ..Roles::default() }
         }
     }
 

@@ -1,5 +1,6 @@
 //! Tests of an engine with broken clusters, in virtual time.
 
+use async_trait::async_trait;
 use multigres_crds::resolve;
 use multigres_crds::v1alpha1::{MultiShardSpec, Truth};
 use serde_json::{Value, json};
@@ -32,19 +33,16 @@ impl Silent {
     }
 }
 
+#[async_trait]
 impl Topology for Silent {
-    fn reachable<'a>(&'a self, topology: &'a Access) -> BoxFuture<'a, Truth> {
-        Box::pin(async move {
-            Self::wait(topology).await;
-            Truth::False
-        })
+    async fn reachable(&self, topology: &Access) -> Truth {
+        Self::wait(topology).await;
+        Truth::False
     }
 
-    fn roles<'a>(&'a self, global: &'a Access, _: &'a MultiShardSpec) -> BoxFuture<'a, Roles> {
-        Box::pin(async move {
-            Self::wait(global).await;
-            Roles::default()
-        })
+    async fn roles(&self, global: &Access, _: &MultiShardSpec) -> Roles {
+        Self::wait(global).await;
+        Roles::default()
     }
 }
 

@@ -4,6 +4,7 @@ use std::sync::Mutex;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 
+use async_trait::async_trait;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShard, MultiShardSpec, MultiShardStatus, Truth};
 use multigres_crds::{labels, resolve, revision};
 use postgres_protocol::password::scram_sha_256;
@@ -26,26 +27,22 @@ async fn run_until(server: &Server, topology: impl Topology, what: &str, holds: 
 }
 
 /// The roles of a shard whose primary serves.
-fn led<'a>() -> BoxFuture<'a, Roles> {
+fn led() -> Roles {
     let primary = Some("primary".to_owned());
-    Box::pin(std::future::ready(Roles { primary, serving_writes: Truth::True, ..Roles::default() }))
+    Roles { primary, serving_writes: Truth::True, ..Roles::default() }
 }
 
 /// A primary that serves, and whose superuser has this password.
 struct Serving(&'static str);
 
+#[async_trait]
 impl Topology for Serving {
-    fn roles<'a>(&'a self, _: &'a Access, _: &'a MultiShardSpec) -> BoxFuture<'a, Roles> {
+    async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
         led()
     }
 
-    fn execute<'a>(
-        &'a self,
-        _: &'a Access,
-        _: &'a MultiShardSpec,
-        _: String,
-    ) -> BoxFuture<'a, Result<Option<String>, Error>> {
-        Box::pin(async { Ok(Some(scram_sha_256(self.0.as_bytes()))) })
+    async fn execute(&self, _: &Access, _: &MultiShardSpec, _: String) -> Result<Option<String>, Error> {
+        Ok(Some(scram_sha_256(self.0.as_bytes())))
     }
 }
 
@@ -92,19 +89,20 @@ async fn a_lost_password_is_restored_only_if_postgresql_accepts_it() {
 #[derive(Clone, Default)]
 struct WithoutRoles(Arc<Mutex<Vec<String>>>);
 
+#[async_trait]
 impl Topology for WithoutRoles {
-    fn roles<'a>(&'a self, _: &'a Access, _: &'a MultiShardSpec) -> BoxFuture<'a, Roles> {
+    async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
         led()
     }
 
-    fn execute<'a>(
-        &'a self,
-        _: &'a Access,
-        _: &'a MultiShardSpec,
+    async fn execute(
+        &self,
+        _: &Access,
+        _: &MultiShardSpec,
         statements: String,
-    ) -> BoxFuture<'a, Result<Option<String>, Error>> {
+    ) -> Result<Option<String>, Error> {
         self.0.lock().unwrap().push(statements);
-        Box::pin(async { Ok(Some("[]".to_owned())) })
+        Ok(Some("[]".to_owned()))
     }
 }
 
@@ -133,13 +131,14 @@ async fn the_exporter_gets_a_role_with_the_password_of_its_secret() {
 /// An etcd that has reached its quota. It still answers reads.
 struct Full;
 
+#[async_trait]
 impl Topology for Full {
-    fn reachable<'a>(&'a self, _: &'a Access) -> BoxFuture<'a, Truth> {
-        Box::pin(std::future::ready(Truth::True))
+    async fn reachable(&self, _: &Access) -> Truth {
+        Truth::True
     }
 
-    fn etcd<'a>(&'a self, _: &'a Access) -> BoxFuture<'a, Result<EtcdState, Error>> {
-        Box::pin(async { Ok(EtcdState { out_of_space: true, ..EtcdState::default() }) })
+    async fn etcd(&self, _: &Access) -> Result<EtcdState, Error> {
+        Ok(EtcdState { out_of_space: true, ..EtcdState::default() })
     }
 }
 
@@ -189,8 +188,9 @@ async fn a_removed_cell_is_kept_while_it_has_instances() {
 /// A topology with the pooler of a removed instance, until it is deregistered. The pooler answers only TLS.
 struct Leaving(Arc<AtomicBool>);
 
+#[async_trait]
 impl Topology for Leaving {
-    fn roles<'a>(&'a self, access: &'a Access, _: &'a MultiShardSpec) -> BoxFuture<'a, Roles> {
+    async fn roles(&self, access: &Access, _: &MultiShardSpec) -> Roles {
         let mut roles = Roles::default();
         if access.components.is_some() && !self.0.load(SeqCst) {
             let id = Id { cell: "us-east-1".to_owned(), ..Id::default() };
@@ -199,15 +199,13 @@ impl Topology for Leaving {
                 .members
                 .insert("instance".to_owned(), PoolerState { id, hostname, ..PoolerState::default() });
         }
-        Box::pin(std::future::ready(roles))
+        roles
     }
 
-    fn remove_cell<'a>(&'a self, _: &'a Access, _: &'a MultiCellSpec) -> BoxFuture<'a, Result<(), Error>> {
+    async fn remove_cell(&self, _: &Access, _: &MultiCellSpec) -> Result<(), Error> {
         let is_deregistered = self.0.load(SeqCst);
-        Box::pin(async move {
-            assert!(is_deregistered, "nobody would find the pooler any more");
-            Ok(())
-        })
+        assert!(is_deregistered, "nobody would find the pooler any more");
+        Ok(())
     }
 }
 
