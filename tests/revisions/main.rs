@@ -115,7 +115,8 @@ fn the_pod_templates_of_a_revision_never_change() {
             clusters.iter().map(|recorded| digests(&recorded.cluster, Some(revision))).collect()
         };
         let changed = previous.iter().zip(&next).filter(|(before, after)| before != after).count();
-        assert!(changed > 50, "the digests do not show what revision {revision} changes: {changed} differ");
+        // Revision 5 changes only the clusters with a bucket.
+        assert!(changed > 20, "the digests do not show what revision {revision} changes: {changed} differ");
         previous = next;
     }
 }
