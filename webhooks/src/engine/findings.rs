@@ -47,8 +47,11 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Completes the warnings once all rules have run, and sorts them in the order of these rules.
-    pub(crate) fn sorted(mut self, rules: &[&'static str]) -> Self {
+    /// Adds the repeated warnings to the others, in the order of these rules. Call it once all rules have run.
+    pub(crate) fn completed(mut self, rules: &[&'static str]) -> Self {
+        if self.repeated.is_empty() {
+            return self;
+        }
         for ((rule, text), (field, others)) in std::mem::take(&mut self.repeated) {
             let message = with_field(&text, &field, others);
             self.warnings.push(Warning { rule: Some(rule), field: Some(field.to_string()), message });

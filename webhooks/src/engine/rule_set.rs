@@ -60,7 +60,7 @@ impl RuleSet {
         for (rule, check) in &self.cluster {
             check(&cx, &mut findings.of(rule, new.unknown()));
         }
-        findings.sorted(&self.ids)
+        findings.completed(&self.ids)
     }
 
     /// Applies the rules to a standalone child. For an update, `old` is the previous version.
@@ -75,7 +75,7 @@ impl RuleSet {
         for (rule, check) in &self.child {
             check(&cx, &mut findings.of(rule, new.unknown()));
         }
-        findings.sorted(&self.ids)
+        findings.completed(&self.ids)
     }
 
     /// Applies the rules to a MultigresBackup. For an update, `old` is the previous version.
@@ -90,7 +90,7 @@ impl RuleSet {
         for (rule, check) in &self.backup {
             check(&cx, &mut findings.of(rule, new.unknown()));
         }
-        findings.sorted(&self.ids)
+        findings.completed(&self.ids)
     }
 
     fn of_fields<'a>(&self, object: &impl Fields<'a>, unknown: &PathSet) -> Findings {

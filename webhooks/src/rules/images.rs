@@ -107,8 +107,9 @@ fn unsupported_versions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 
 fn other_major(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     for (image, (database, _)) in used_by_pools(&cx.new, postgres_image) {
-        let major = Reference::parse(image).and_then(|reference| reference.postgres_major());
-        if let Some(major) = major.filter(|major| !POSTGRES_MAJORS.contains(major)) {
+        let reference = Reference::split(image);
+        let major = reference.postgres_major();
+        if let Some(major) = major.filter(|major| !POSTGRES_MAJORS.contains(major) && reference.is_legal()) {
             report.warn(format!(
                 "image {} is PostgreSQL {major}; Multigres needs {} to {} ({})",
                 quote(&shorten(image, MAX_IMAGE)),
@@ -124,8 +125,8 @@ fn old_etcd(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let spec = cx.new.spec();
     let etcd = spec.global_topo_server.managed_spec.as_ref().filter(|_| topology_is_managed(spec));
     let Some(image) = etcd.and_then(|etcd| etcd.image.as_ref()) else { return };
-    let version = Reference::parse(image).and_then(|reference| reference.etcd_version());
-    if version.is_some_and(lacks_livez) {
+    let reference = Reference::split(image);
+    if reference.etcd_version().is_some_and(lacks_livez) && reference.is_legal() {
         let image = quote(&shorten(image, MAX_IMAGE));
         report.warn(format!("image {image} lacks /livez: etcd is restarted forever; use 3.5.11 or later"));
     }

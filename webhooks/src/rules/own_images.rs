@@ -41,11 +41,11 @@ impl Images<'_> {
     fn problem(&self) -> Option<String> {
         let is_brought = self.pgctld.is_some();
         let image = self.pgctld.unwrap_or(self.postgres);
-        let reference = Reference::parse(image)?;
+        let reference = Reference::split(image);
         let lacks = |programs: &str| {
             format!("{} lacks {programs}: set databases.images.pgctld", quote(&shorten(image, MAX_IMAGE)))
         };
-        if reference.is_stock_postgres() {
+        let problem = if reference.is_stock_postgres() {
             Some(lacks("pgctld and pgBackRest"))
         } else if is_brought && reference.is_copy_of("multigres") {
             Some(lacks("pgctld"))
@@ -54,7 +54,8 @@ impl Images<'_> {
             Some(format!("{image} is not based on Debian: pods will not start; use one that is"))
         } else {
             None
-        }
+        };
+        problem.filter(|_| reference.is_legal())
     }
 }
 

@@ -111,6 +111,9 @@ fn doubtful_storage(path: &Path<'_>, claim: &VolumeClaimTemplate, need: Need, re
 
 /// Explains why a quantity is probably wrong.
 fn doubt_about(resource: &str, amount: &Quantity) -> Option<String> {
+    if is_usual(resource, &amount.0) {
+        return None;
+    }
     let Nanos(value) = amount.value().filter(|value| value.0 > 0)?;
     let is_fraction = |unit: i128| value % unit != 0;
     let problem = match resource {
@@ -127,6 +130,15 @@ fn doubt_about(resource: &str, amount: &Quantity) -> Option<String> {
         None => format!("use {}", quote(&rounded(resource, value))),
     };
     Some(format!("{resource} {} {problem}; {advice}", quote(&amount.0)))
+}
+
+/// True for a whole number of the unit that people use for a resource.
+fn is_usual(resource: &str, amount: &str) -> bool {
+    let number = match resource {
+        "cpu" => amount.strip_suffix('m'),
+        _ => amount.strip_suffix("Mi").or_else(|| amount.strip_suffix("Gi")),
+    };
+    number.is_some_and(is_number)
 }
 
 /// Explains why a limit is too low for the program whose resources are at this path.

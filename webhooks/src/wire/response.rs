@@ -3,6 +3,7 @@
 //! All errors are in both the message and the details, because kubectl prints the details, Argo CD only the message,
 //! and scripts read the details.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
@@ -143,7 +144,9 @@ fn listed(warnings: &[String]) -> Vec<String> {
 
 /// Shortens a warning, because API servers truncate long ones. kubectl itself adds `Warning:`.
 fn fit(warning: &str) -> String {
-    let text = warning.trim_start_matches("Warning:").trim().replace(char::is_control, " ");
+    let text = warning.trim_start_matches("Warning:").trim();
+    let is_printable = text.bytes().all(|c| matches!(c, b' '..=b'~'));
+    let text = if is_printable { Cow::from(text) } else { text.replace(char::is_control, " ").into() };
     report::fit(&text, Report::MAX_WARNING).into_owned()
 }
 

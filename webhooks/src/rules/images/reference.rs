@@ -1,7 +1,5 @@
 //! Parses references of images.
 
-use crate::syntax::begins_and_ends;
-
 /// Maximum length of a repository without its host.
 const MAX_PATH: usize = 255;
 const OFFICIAL: &str = "library/";
@@ -148,11 +146,11 @@ fn is_host_and_port(domain: &str) -> bool {
         return is_address && (rest.is_empty() || rest.strip_prefix(':').is_some_and(is_port));
     }
     let (host, port) = cut(domain, b':');
-    let is_label = |label: &str| {
-        begins_and_ends(label, |c| c.is_ascii_alphanumeric())
-            && label.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'-')
+    let is_label = |label: &[u8]| {
+        [label.first(), label.last()].iter().all(|end| end.is_some_and(u8::is_ascii_alphanumeric))
+            && label.iter().all(|c| c.is_ascii_alphanumeric() || *c == b'-')
     };
-    host.split('.').all(is_label) && port.is_none_or(is_port)
+    host.as_bytes().split(|c| *c == b'.').all(is_label) && port.is_none_or(is_port)
 }
 
 /// True for lowercase letters and digits with single separators between them (`.`, `_`, `__` or any number of `-`).
