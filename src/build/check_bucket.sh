@@ -1,6 +1,8 @@
 # Checks that a new shard can write to its bucket, and that no other database has backups there. The termination message says
 # what is wrong, and what to do.
 set -u
+# The default configuration file of an image may be unreadable.
+export PGBACKREST_CONFIG=/dev/null
 PASSED=/data/bucket-checked
 PROBE=write-test
 # The exit code of pgBackRest for a command that its version does not have.
