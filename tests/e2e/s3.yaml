@@ -1,4 +1,4 @@
-# An S3 server with one bucket, and its keys.
+# An S3 server with one bucket, and its keys. Its second port allows only reads.
 apiVersion: v1
 kind: Secret
 metadata: {name: s3-keys, namespace: multigres}
@@ -11,7 +11,16 @@ spec:
   containers:
   - name: s3
     image: localhost/multigres/versitygw:v1.8.0
-    command: [sh, -c, "mkdir -p /data/buckets/backups /data/meta && exec versitygw --port :7070 --cert /tls/tls.crt --key /tls/tls.key posix --sidecar /data/meta /data/buckets"]
+    command:
+    - sh
+    - -c
+    - |
+      mkdir -p /data/buckets/backups /data/meta
+      serve() { versitygw "$@" --cert /tls/tls.crt --key /tls/tls.key posix --sidecar /data/meta /data/buckets; }
+      trap exit TERM
+      serve --port :7071 --readonly &
+      serve --port :7070 &
+      wait
     env:
     - {name: ROOT_ACCESS_KEY, valueFrom: {secretKeyRef: {name: s3-keys, key: AWS_ACCESS_KEY_ID}}}
     - {name: ROOT_SECRET_KEY, valueFrom: {secretKeyRef: {name: s3-keys, key: AWS_SECRET_ACCESS_KEY}}}
@@ -22,4 +31,4 @@ spec:
 apiVersion: v1
 kind: Service
 metadata: {name: s3, namespace: multigres}
-spec: {selector: {app: s3}, ports: [{port: 7070}]}
+spec: {selector: {app: s3}, ports: [{name: all, port: 7070}, {name: reads, port: 7071}]}

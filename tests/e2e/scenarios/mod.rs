@@ -13,6 +13,7 @@ mod internal_tls;
 mod logins;
 mod neighbors;
 mod network_policies;
+mod new_bucket;
 mod observability;
 mod online;
 mod parameters;
@@ -143,7 +144,7 @@ pub const SCENARIOS: &[Scenario] = &[
         restore::every_repository_is_restored,
         "Restores from a volume, a bucket and unusable repositories"
     ),
-    long!(restore::an_unreadable_bucket_is_reported, "A new database has wrong keys for its bucket"),
+    long!(new_bucket::an_unusable_bucket_is_reported, "A new database cannot use its bucket"),
     long!(
         external::the_full_form_runs_on_external_topologies,
         "Table groups, external etcd, and a user's own password"

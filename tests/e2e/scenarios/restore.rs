@@ -16,8 +16,8 @@ use tokio::time::{sleep, timeout};
 use super::backups::{ended, newest_backup, part, request, set_backup, until_only_backup};
 use super::failover::primary;
 use crate::bench::Bench;
-use crate::buckets::{BUCKET, SECRET_KEY, end_buckets, files, serve_buckets, write_keys};
-use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, Seen, create_namespace};
+use crate::buckets::{BUCKET, end_buckets, files, serve_buckets, write_keys};
+use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, Seen};
 use crate::metrics;
 use crate::report::Report;
 
@@ -143,38 +143,8 @@ pub async fn every_repository_is_restored(bench: &mut Bench) -> anyhow::Result<(
     end_buckets(&node.kubectl()).await
 }
 
-/// A new database whose bucket refuses its keys reports this and writes nothing. It starts after the keys were
-/// corrected.
-pub async fn an_unreadable_bucket_is_reported(bench: &mut Bench) -> anyhow::Result<()> {
-    const NAME: &str = "own-bucket";
-    const FROM: &str = "        restoreFrom:\n          cluster: two-cells\n          database: users_db\n          target: {}\n";
-    bench.discard_cluster().await?;
-    let (node, report, kubectl) = (&bench.node, &bench.report, bench.node.kubectl());
-    create_namespace(node, NAMESPACE).await?;
-    serve_buckets(&kubectl, report).await?;
-    write_keys(&kubectl, NAME, "wrong").await?;
-    let mut manifest = without_drills(manifest(NAME, ""));
-    manifest.text = manifest.text.replace(FROM, "").replace("s3-keys", NAME);
-    let output = kubectl.must_with_stdin(["apply", "-f", "-"], &manifest.text).await?;
-    report.command(&format!("kubectl apply -f {NAME}.yaml"), &output);
-    let refused = "bucket cannot be read: HTTP request failed with 403";
-    until_condition_contains(node, report, (NAME, "BackedUp"), refused).await?;
-    let written = files(&kubectl, NAME).await?;
-    ensure!(written.is_empty(), "files were written: {written}");
-
-    write_keys(&kubectl, NAME, SECRET_KEY).await?;
-    let pods = format!("multigres.com/cluster={NAME},multigres.com/component=multipooler");
-    let output = kubectl.must(["-n", NAMESPACE, "delete", "pods", "-l", &pods]).await?;
-    report.command(&format!("kubectl delete pods -l {pods}   # after the Secret was corrected"), &output);
-    let cluster = Cluster::serving(node, report, manifest).await?;
-    cluster.until("BackedUp is True", |seen| seen.is("BackedUp", "True")).await?;
-    delete(cluster).await?;
-    // The next cluster of the bench creates the namespace itself.
-    bench.discard_cluster().await
-}
-
 /// Drills would only slow down the node.
-fn without_drills(manifest: Manifest) -> Manifest {
+pub fn without_drills(manifest: Manifest) -> Manifest {
     let text = manifest.text.split_inclusive('\n').filter(|line| !line.contains("drill:")).collect();
     Manifest { text, ..manifest }
 }
@@ -195,7 +165,7 @@ async fn with_first_rows(
 }
 
 /// Deletes a restored cluster. Its backups stay in the bucket.
-async fn delete(cluster: Cluster) -> anyhow::Result<()> {
+pub async fn delete(cluster: Cluster) -> anyhow::Result<()> {
     cluster.show(&["delete", "multigrescluster", cluster.manifest.cluster]).await.map(drop)
 }
 
@@ -387,7 +357,7 @@ async fn archive(cluster: &Cluster, pod: &str) -> anyhow::Result<()> {
 }
 
 /// Waits until a condition of a cluster's shards contains a text.
-async fn until_condition_contains(
+pub async fn until_condition_contains(
     node: &Node,
     report: &Report,
     (cluster, type_): (&str, &str),
@@ -418,7 +388,7 @@ async fn until_condition_contains(
 const TARGET: &str = "lsn: \"0/10\"";
 
 /// A cluster whose database is restored to a target of the source.
-fn manifest(cluster: &'static str, target: &str) -> Manifest {
+pub fn manifest(cluster: &'static str, target: &str) -> Manifest {
     let text = include_str!("../restored.yaml").replace("restored", cluster);
     Manifest {
         file: "restored.yaml",
