@@ -13,7 +13,6 @@ use json_patch::Patch;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{default_values, image_name, is_managed};
 use multigres_crds::{defaults, labels, revision};
-use serde_json::{Value, json};
 
 use self::additions::Additions;
 use crate::document::object::Object;
@@ -43,12 +42,12 @@ pub fn cluster(spec: Json<'_>, old: Json<'_>) -> Defaults {
         old.field(REVISION).and_then(|revision| revision.read::<i64>().ok())
     };
     if let Some(revision) = revision {
-        additions.set(&[REVISION], json!(revision));
+        additions.set(&[REVISION], revision);
     }
     // Only new clusters get NetworkPolicies by default. An existing one may have clients that would be locked out.
     let path = ["networkPolicy", "enabled"];
     if let Some(enabled) = if old.is_null() { Some(true) } else { flag(old, &path) } {
-        additions.set(&path, json!(enabled));
+        additions.set(&path, enabled);
     }
     backups(&mut additions, old);
     for kind in ChildKind::ALL {
@@ -67,17 +66,17 @@ pub fn cluster(spec: Json<'_>, old: Json<'_>) -> Defaults {
 fn topology(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
     if topology_is_made(spec) {
         let template = |field| ["globalTopoServer", "managedSpec", field];
-        additions.set(&["globalTopoServer", "managed"], json!(true));
+        additions.set(&["globalTopoServer", "managed"], true);
         additions.set(&template("image"), image(old, &template("image"), defaults::ETCD_IMAGE));
-        additions.set(&template("replicas"), json!(defaults::ETCD_REPLICAS));
-        additions.set(&template("dataVolumeClaimTemplate"), json!(default_values::etcd_volume()));
+        additions.set(&template("replicas"), defaults::ETCD_REPLICAS);
+        additions.set(&template("dataVolumeClaimTemplate"), default_values::etcd_volume());
     }
 }
 
 /// The defaults of a section for one component.
 fn component(additions: &mut Additions<'_>, section: &'static str, spec: Json<'_>, old: Json<'_>) {
     let path = [section, "spec", "image"];
-    additions.set(&[section, "managed"], json!(true));
+    additions.set(&[section, "managed"], true);
     // If a section is turned off and has no template, do not add one, because the user would then be warned that it is
     // ignored.
     let is_off = !is_managed(flag(spec, &[section, "managed"])) && spec.at(&[section, "spec"]).is_none();
@@ -89,7 +88,7 @@ fn component(additions: &mut Additions<'_>, section: &'static str, spec: Json<'_
 fn cells(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
     if is_map(spec, "cells") {
         let path = ["cells", "multiGatewayImage"];
-        additions.set(&["cells", "managed"], json!(true));
+        additions.set(&["cells", "managed"], true);
         additions.set(&path, image(old, &path, defaults::MULTIGRES_IMAGE));
     }
 }
@@ -100,12 +99,12 @@ fn databases(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
     }
     let path = |image| ["databases", "images", image];
     let (camel, lower) = (path("multiPooler"), path("multipooler"));
-    additions.set(&["databases", "managed"], json!(true));
+    additions.set(&["databases", "managed"], true);
     additions.set(&path("postgres"), image(old, &path("postgres"), defaults::POSTGRES_IMAGE));
     let pgctld = path("pgctld");
     let new = old.is_null().then(|| pgctld_image(spec.at(&path("postgres")).and_then(Json::text)));
     if let Some(image) = new.or_else(|| before(old, &pgctld)) {
-        additions.set(&pgctld, json!(image));
+        additions.set(&pgctld, image);
     }
     // Set only one of the two spellings, and keep the one that the user wrote.
     if spec.at(&lower).is_none() {
@@ -117,7 +116,7 @@ fn databases(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
     // Only new databases get `sizing`, because existing ones would restart.
     let sizing = ["databases", "postgresql", "sizing"];
     if let Some(sized) = if is_map(old, "databases") { before(old, &sizing) } else { Some("Auto") } {
-        additions.set(&sizing, json!(sized));
+        additions.set(&sizing, sized);
     }
 }
 
@@ -127,8 +126,8 @@ fn before<'a>(old: Json<'a>, path: &[&str]) -> Option<&'a str> {
 }
 
 /// The previous image at this path, or the default.
-fn image(old: Json<'_>, path: &[&str], default: &str) -> Value {
-    json!(before(old, path).unwrap_or(default))
+fn image<'a>(old: Json<'a>, path: &[&str], default: &'a str) -> &'a str {
+    before(old, path).unwrap_or(default)
 }
 
 /// The image from which the PostgreSQL images of a new cluster get pgctld: the shared PostgreSQL image, unless its
@@ -144,8 +143,8 @@ fn pgctld_image(postgres: Option<&str>) -> &str {
 fn backups(additions: &mut Additions<'_>, old: Json<'_>) {
     let (schedules, full) = (["backup", "schedules"], ["backup", "retention", "full"]);
     if old.is_null() {
-        additions.set(&schedules, json!(default_values::backup_schedules()));
-        additions.set(&full, json!(defaults::FULL_BACKUPS));
+        additions.set(&schedules, default_values::backup_schedules());
+        additions.set(&full, defaults::FULL_BACKUPS);
         return;
     }
     for path in [&schedules[..], &full] {
@@ -162,7 +161,7 @@ pub fn child(new: &Object<'_>) -> Defaults {
     let mut additions = Additions::new("metadata", new.metadata.unwrap_or(Json::NULL));
     let cluster = new.spec.and_then(|spec| spec.field("cluster")?.text());
     if let Some(cluster) = cluster.filter(|cluster| !cluster.is_empty() && is_label_value(cluster)) {
-        additions.set(&["labels", labels::CLUSTER], json!(cluster));
+        additions.set(&["labels", labels::CLUSTER], cluster);
     }
     additions.finish()
 }

@@ -1,18 +1,22 @@
 //! Creates JSON patches that only add fields.
 
-use json_patch::jsonptr::PointerBuf;
+use json_patch::jsonptr::{PointerBuf, Token};
 use json_patch::{AddOperation, Patch, PatchOperation};
-use serde_json::{Map, Value};
+use serde::Serialize;
+use serde_json::{Map, Value, json};
 
 use super::Defaults;
 use crate::fast::json::Json;
+
+/// Enough bytes for nearly every pointer.
+const USUAL_POINTER: usize = 64;
 
 /// Fields to add to a part of an object.
 pub struct Additions<'a> {
     root: &'a str,
     document: Json<'a>,
-    /// The paths of new keys in existing maps, and their values, in the order of the calls.
-    added: Vec<(Vec<String>, Value)>,
+    /// New keys in existing maps, in the order of the calls.
+    added: Vec<AddOperation>,
     fields: usize,
 }
 
@@ -24,30 +28,47 @@ impl<'a> Additions<'a> {
 
     /// Sets a field if it is absent, and creates missing maps on the way. If something on the way is not a map, such
     /// as null, a user wrote it, and nothing is added.
-    pub fn set(&mut self, path: &[&str], value: Value) {
+    pub fn set(&mut self, path: &[&str], value: impl Serialize) {
         let Some(depth) = self.absent_at(path) else { return };
         let (existing, below) = path.split_at(depth + 1);
-        let at = self.added.iter().position(|(added, _)| added == existing).unwrap_or_else(|| {
-            self.added.push((existing.iter().map(ToString::to_string).collect(), Value::Null));
+        let path = self.pointer(existing);
+        let at = self.added.iter().position(|added| added.path == path).unwrap_or_else(|| {
+            self.added.push(AddOperation { path, value: Value::Null });
             self.added.len() - 1
         });
-        insert(&mut self.added[at].1, below, value);
+        insert(&mut self.added[at].value, below, json!(value));
         self.fields += 1;
     }
 
     /// The patch with all additions.
     pub fn finish(self) -> Defaults {
-        let add = |(path, value): (Vec<String>, Value)| {
-            let tokens = std::iter::once(self.root).chain(path.iter().map(String::as_str));
-            PatchOperation::Add(AddOperation { path: PointerBuf::from_tokens(tokens), value })
-        };
-        Defaults { patch: Patch(self.added.into_iter().map(add).collect()), fields: self.fields }
+        Defaults {
+            patch: Patch(self.added.into_iter().map(PatchOperation::Add).collect()),
+            fields: self.fields,
+        }
     }
 
     /// Index of the first step of a path that does not exist. None if nothing can be added there.
     fn absent_at(&self, path: &[&str]) -> Option<usize> {
-        let depth = (0..path.len()).find(|depth| self.document.at(&path[..=*depth]).is_none())?;
-        self.document.at(&path[..depth]).is_some_and(Json::is_map).then_some(depth)
+        let mut parent = self.document;
+        for (depth, name) in path.iter().enumerate() {
+            match parent.field(name) {
+                Some(child) => parent = child,
+                None => return parent.is_map().then_some(depth),
+            }
+        }
+        None
+    }
+
+    /// The pointer to a path from the root of the object. `PointerBuf::from_tokens` would allocate for each step.
+    fn pointer(&self, path: &[&str]) -> PointerBuf {
+        let mut text = String::with_capacity(USUAL_POINTER);
+        for step in [self.root].iter().chain(path) {
+            text.push('/');
+            text.push_str(Token::new(*step).encoded());
+        }
+        // Encoded steps always form a valid pointer.
+        PointerBuf::parse(text).unwrap_or_default()
     }
 }
 

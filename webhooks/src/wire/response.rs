@@ -13,6 +13,7 @@ use json_patch::Patch;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Status, StatusCause, StatusDetails};
 use multigres_crds::GROUP;
 use serde::{Serialize, Serializer, ser};
+use serde_json::value::RawValue;
 
 use crate::report::{self, Cause, Report};
 use crate::verdict::{Decision, Denial, Verdict};
@@ -50,7 +51,12 @@ struct Encoded(Patch);
 impl Serialize for Encoded {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let json = serde_json::to_vec(&self.0).map_err(ser::Error::custom)?;
-        serializer.serialize_str(&STANDARD.encode(json))
+        let mut quoted = String::with_capacity(json.len() * 2);
+        quoted.push('"');
+        STANDARD.encode_string(json, &mut quoted);
+        quoted.push('"');
+        // Base64 needs no escapes, and the search for them would take a tenth of a small review.
+        RawValue::from_string(quoted).map_err(ser::Error::custom)?.serialize(serializer)
     }
 }
 
