@@ -11,6 +11,9 @@ version=$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -n 1)
 image=multigres-operator:$version
 work=$(mktemp -d)
 
+# Maximum size of the published program in bytes.
+largest=$((20 * 1000 * 1000))
+
 say() { printf '\n── %s\n' "$*"; }
 
 expect() {
@@ -66,7 +69,12 @@ LABELS
 container=$(buildah from "$image")
 program=$(buildah mount "$container")/usr/local/bin/multigres-operator
 expect --version "$("$program" --version)" "multigres-operator $version ($commit)"
-echo "the program has $(stat --format=%s "$program") bytes"
+size=$(stat --format=%s "$program")
+echo "the program has $size bytes"
+if [[ ${PROFILE:-} == dist ]] && ((size > largest)); then
+    echo "the program is larger than $largest bytes" >&2
+    exit 1
+fi
 buildah rm "$container" >/dev/null
 buildah push --quiet "$image" "docker-archive:$work/image.tar:$image"
 
