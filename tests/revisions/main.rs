@@ -10,7 +10,7 @@ use std::fmt::Write;
 use std::fs;
 use std::path::PathBuf;
 
-use multigres_crds::revision::{FIRST, NEWEST};
+use multigres_crds::revision::{FIRST, NEWEST, REVISION_5};
 use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_operator::build::{Environment, render};
 use serde::Deserialize;
@@ -116,7 +116,11 @@ fn the_pod_templates_of_a_revision_never_change() {
         };
         let changed = previous.iter().zip(&next).filter(|(before, after)| before != after).count();
         // Revision 5 changes only the clusters with a bucket.
-        assert!(changed > 20, "the digests do not show what revision {revision} changes: {changed} differ");
+        let least = if revision == REVISION_5 { 20 } else { 50 };
+        assert!(
+            changed > least,
+            "the digests do not show what revision {revision} changes: {changed} differ"
+        );
         previous = next;
     }
 }
