@@ -89,6 +89,11 @@ pub enum Role {
 }
 
 impl Roles {
+    /// True if a pooler is known, even if it does not answer.
+    pub fn has_poolers(&self) -> bool {
+        !(self.members.is_empty() && self.unseen.is_empty())
+    }
+
     /// True if the pooler of a pod has joined: it is the primary, or a standby that streams and is in the primary's
     /// cohort. A replaced pod must have joined before the next one is replaced.
     pub fn has_joined(&self, pod: &str) -> bool {

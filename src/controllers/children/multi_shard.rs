@@ -73,7 +73,7 @@ impl Child for MultiShard {
             repair(self, cx, plan, &roles, &expected).await;
         }
         // Without a topology client, there is nothing to poll.
-        let has_poolers = !(roles.members.is_empty() && roles.unseen.is_empty());
+        let has_poolers = roles.has_poolers();
         let awaits =
             rollout::stuck_pod(self, cx).or_else(|| plan.awaits()).or_else(|| volumes::growing(self, cx));
         let proven = proven_roles(self, cx, &roles, &expected);

@@ -12,13 +12,12 @@ use crate::topology::Roles;
 
 /// The failed check of the first pod of a shard that has one.
 pub fn failed_check(shard: &MultiShard, cx: &Context, roles: &Roles) -> Option<Trouble> {
-    let has_poolers = !(roles.members.is_empty() && roles.unseen.is_empty());
     let found = pods(shard, cx)
         .into_iter()
         .filter(|(_, observed)| !observed.deleting)
         .filter_map(|(key, observed)| Some((key.name, observed.instance.as_ref()?.failed_check.clone()?)))
         // An instance that starts late finds the first backup of its own shard. Its next attempt succeeds.
-        .filter(|(_, check)| !(has_poolers && matches!(check, FailedCheck::Bucket { .. })));
+        .filter(|(_, check)| !(roles.has_poolers() && matches!(check, FailedCheck::Bucket { .. })));
     // The pods have no order, but the message must not change at each call.
     let (pod, check) = found.min()?;
     Some(match check {
