@@ -288,6 +288,12 @@ mod tests {
     }
 
     #[test]
+    fn low_requests_cause_no_warning() {
+        let resources = json!({"requests": {"cpu": "1m", "memory": "5Mi"}});
+        create("W20", &[(vec![edit("", "/spec/admin", json!({"spec": {"resources": resources}}))], &[])]);
+    }
+
+    #[test]
     fn volumes_below_the_minimum_are_found() {
         let (pools, etcd) = (Path::new("spec.pools"), Path::new("spec.globalTopoServer.managedSpec"));
         for (owner, amount, is_small) in [
