@@ -10,6 +10,7 @@ mod instance;
 mod job;
 mod placement;
 mod projection;
+mod received;
 mod watch;
 
 use std::borrow::Borrow;
@@ -32,7 +33,10 @@ pub use instance::{FailedCheck, Instance};
 pub use job::JobRun;
 pub use placement::PodPlacement;
 pub use projection::{Observed, Owner, Workload, content};
-pub use watch::{AnyObject, LAST_APPLIED, Scope, observe_objects, observe_optional, observe_resources};
+pub use received::Received;
+pub use watch::{
+    LAST_APPLIED, Scope, observe_metadata, observe_objects, observe_optional, observe_resources,
+};
 pub(crate) use watch::{WATCH_SECONDS, watch_backoff};
 
 /// Identifies an object.

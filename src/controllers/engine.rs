@@ -9,8 +9,7 @@ use futures::future::{BoxFuture, join_all};
 use futures::{FutureExt, StreamExt};
 use k8s_openapi::api::core::v1::Secret;
 use kube::Client;
-use kube::api::{ApiResource, DynamicObject};
-use kube::core::PartialObjectMeta;
+use kube::api::ApiResource;
 use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_crds::{kinds, labels};
 use tokio::sync::oneshot;
@@ -47,7 +46,8 @@ use crate::events::Events;
 use crate::memory::{Memories, PerObject};
 use crate::metrics::{Metrics, QueuedObject, Watched};
 use crate::observe::{
-    AnyObject, Change, ClusterIndex, Objects, Scope, observe_objects, observe_optional, observe_resources,
+    Change, ClusterIndex, Objects, Scope, observe_metadata, observe_objects, observe_optional,
+    observe_resources,
 };
 use crate::rollout::{Leaderless, ReadySince};
 use crate::topology::Topology;
@@ -114,7 +114,9 @@ impl Watches<'_> {
     /// Watches a kind of objects that the operator creates.
     fn watch_objects(&mut self, watched: (ApiResource, String)) {
         let synced = self.expect_list();
-        self.spawn::<DynamicObject>(watched, synced);
+        let (client, scope) = (self.dependencies.watches.clone(), self.scope.clone());
+        let (objects, changes) = (self.objects.clone(), self.changes.clone());
+        self.tasks.spawn(observe_objects(client, scope, watched, objects, changes, synced));
     }
 
     /// Watches the PodMonitors, if their CustomResourceDefinition is installed. The operator does not wait for
@@ -142,17 +144,9 @@ impl Watches<'_> {
     /// installation may not grant the permission to watch them, and then Secrets are read instead.
     fn watch_secrets(&mut self) {
         let watched = (ApiResource::erase::<Secret>(&()), labels::CLUSTER.to_owned());
-        self.spawn::<PartialObjectMeta>(watched, || {});
-    }
-
-    fn spawn<K: AnyObject>(
-        &mut self,
-        watched: (ApiResource, String),
-        synced: impl FnOnce() + Send + 'static,
-    ) {
         let (client, scope) = (self.dependencies.watches.clone(), self.scope.clone());
         let (objects, changes) = (self.objects.clone(), self.changes.clone());
-        self.tasks.spawn(observe_objects::<K>(client, scope, watched, objects, changes, synced));
+        self.tasks.spawn(observe_metadata(client, scope, watched, objects, changes));
     }
 
     /// Watches the custom resources of a kind, and prepares their controller.

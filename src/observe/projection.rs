@@ -1,5 +1,6 @@
 //! The projection of an object: the small part of it that decisions need.
 
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
@@ -133,22 +134,23 @@ pub fn content(object: &Value) -> u64 {
         (object["metadata"]["uid"].as_str(), version).hash(&mut hasher);
         return hasher.finish();
     }
+    hash_metadata(&object["metadata"], &mut hasher);
     for (key, value) in object.as_object().into_iter().flatten() {
-        match key.as_str() {
-            "status" | "apiVersion" | "kind" => {}
-            "metadata" => {
-                for key in ["labels", "ownerReferences", "uid"] {
-                    (key, value.get(key).map(Value::to_string)).hash(&mut hasher);
-                }
-                let annotations = value["annotations"].as_object().into_iter().flatten();
-                for (key, value) in annotations.filter(|(key, _)| *key != TEMPLATE_NUMBER) {
-                    (key, value.as_str()).hash(&mut hasher);
-                }
-            }
-            _ => (key, value.to_string()).hash(&mut hasher),
+        if !["apiVersion", "kind", "metadata", "status"].contains(&key.as_str()) {
+            (key, value.to_string()).hash(&mut hasher);
         }
     }
     hasher.finish()
+}
+
+/// Hashes the metadata that appliers set, and the uid. The order of fields does not matter, because it differs
+/// between the API server and the types of Kubernetes.
+fn hash_metadata(metadata: &Value, hasher: &mut DefaultHasher) {
+    for key in ["labels", "ownerReferences", "uid"] {
+        metadata.get(key).hash(hasher);
+    }
+    let annotations = metadata["annotations"].as_object().into_iter().flatten();
+    annotations.filter(|(key, _)| *key != TEMPLATE_NUMBER).collect::<BTreeMap<_, _>>().hash(hasher);
 }
 
 fn claim(object: &Value) -> Claim {

@@ -3,7 +3,6 @@
 //! Each watch has its own back-off, and only logs its errors, so that a failing watch does not affect the others.
 
 use std::collections::HashSet;
-use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,17 +10,17 @@ use backon::ExponentialBuilder;
 use futures::channel::mpsc::UnboundedSender;
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt};
-use kube::api::{Api, ApiResource, DynamicObject};
-use kube::core::{DynamicResourceScope, PartialObjectMeta};
+use kube::api::{Api, ApiResource};
 use kube::runtime::reflector::{self, Store};
 use kube::runtime::utils::{Backoff, ResetTimerBackoff};
 use kube::runtime::watcher::{self, Event, ExponentialBackoff};
 use kube::runtime::{WatchStreamExt, watcher as watch};
-use kube::{Client, Resource, ResourceExt};
-use serde::Serialize;
+use kube::{Client, Resource};
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 use tokio::time::sleep;
 
+use super::received::Received;
 use super::{Change, ObjectKey, Objects, Observed};
 use crate::api_error;
 
@@ -50,7 +49,11 @@ pub enum Scope {
 }
 
 impl Scope {
-    fn api<K: AnyObject>(&self, client: Client, resource: &ApiResource) -> Api<K> {
+    fn api<const ONLY_METADATA: bool>(
+        &self,
+        client: Client,
+        resource: &ApiResource,
+    ) -> Api<Received<ONLY_METADATA>> {
         match self {
             Self::All => Api::all_with(client, resource),
             Self::Namespace(namespace) => Api::namespaced_with(client, namespace, resource),
@@ -58,23 +61,8 @@ impl Scope {
     }
 }
 
-/// An object of any kind: a `DynamicObject`, or a `PartialObjectMeta`, of which API servers send only the metadata.
-pub trait AnyObject:
-    Resource<DynamicType = ApiResource, Scope = DynamicResourceScope>
-    + Clone
-    + Debug
-    + Serialize
-    + DeserializeOwned
-    + Send
-    + 'static
-{
-}
-
-impl AnyObject for DynamicObject {}
-impl AnyObject for PartialObjectMeta<DynamicObject> {}
-
-/// Page size of lists. All kinds are listed at once when the operator starts, and parsing an object takes many times
-/// the memory of its projection.
+/// Page size of lists. All kinds are listed at once when the operator starts, and an object takes many times the
+/// memory of its projection.
 const PAGE: u32 = 50;
 
 /// Time after which the server should end a watch. The client gives up 5 s later, so a broken connection is
@@ -83,7 +71,7 @@ const PAGE: u32 = 50;
 pub(crate) const WATCH_SECONDS: u32 = 60;
 
 /// Watches the objects that a selector selects, and sends their changes. Never ends.
-pub async fn observe_objects<K: AnyObject>(
+pub async fn observe_objects(
     client: Client,
     scope: Scope,
     watched: (ApiResource, String),
@@ -91,21 +79,46 @@ pub async fn observe_objects<K: AnyObject>(
     changes: UnboundedSender<Change>,
     synced: impl FnOnce() + Send,
 ) {
-    let events = selected::<K>(client, &scope, &watched, objects, changes);
+    let events = selected::<false>(client, &scope, &watched, objects, changes);
     announced(events, synced).for_each(|_| std::future::ready(())).await;
 }
 
+/// Like [`observe_objects`], but the API server sends only the metadata of the objects.
+pub async fn observe_metadata(
+    client: Client,
+    scope: Scope,
+    watched: (ApiResource, String),
+    objects: Arc<Objects>,
+    changes: UnboundedSender<Change>,
+) {
+    selected::<true>(client, &scope, &watched, objects, changes).for_each(|_| std::future::ready(())).await;
+}
+
 /// The recorded events of the objects that a selector selects.
-fn selected<K: AnyObject>(
+fn selected<const ONLY_METADATA: bool>(
     client: Client,
     scope: &Scope,
     (resource, selector): &(ApiResource, String),
     objects: Arc<Objects>,
     changes: UnboundedSender<Change>,
-) -> BoxStream<'static, watcher::Result<Event<K>>> {
+) -> BoxStream<'static, watcher::Result<Event<Value>>> {
     let config = watcher::Config::default().labels(selector);
-    let api = scope.api::<K>(client, resource);
-    recorded(api, resource.kind.clone(), config, objects, changes, Some).boxed()
+    let events = events::<ONLY_METADATA>(scope.api(client, resource), resource.kind.clone(), config);
+    recorded(events, resource.kind.clone(), objects, changes, Some).boxed()
+}
+
+/// The events of a watch. Failures are logged, and followed by a pause.
+fn events<const ONLY_METADATA: bool>(
+    api: Api<Received<ONLY_METADATA>>,
+    kind: String,
+    config: watcher::Config,
+) -> BoxStream<'static, watcher::Result<Event<Value>>> {
+    let events = watch(api, config.timeout(WATCH_SECONDS).page_size(PAGE)).backoff(watch_backoff());
+    let parsed = events.filter_map(move |event| {
+        let event = event.inspect_err(|error| log_failure(&kind, error));
+        std::future::ready(event.map(|event| converted(event, |object| parse(&kind, &object))).transpose())
+    });
+    parsed.boxed()
 }
 
 /// Calls `synced` as soon as the first list of a watch is complete.
@@ -144,7 +157,8 @@ pub async fn observe_optional(
             objects.note_served(kind, is_served);
         }
         if is_served == Some(true) {
-            let events = selected(client.clone(), &scope, &watched, objects.clone(), changes.clone());
+            let events =
+                selected::<false>(client.clone(), &scope, &watched, objects.clone(), changes.clone());
             announced(events, &synced).any(|event| std::future::ready(shows_deletion(&event))).await;
             forget(kind, &objects, &changes);
         }
@@ -153,7 +167,7 @@ pub async fn observe_optional(
 }
 
 /// True for an event that shows that the API server no longer has the kind.
-fn shows_deletion(event: &watcher::Result<Event<DynamicObject>>) -> bool {
+fn shows_deletion(event: &watcher::Result<Event<Value>>) -> bool {
     use watcher::Error::{InitialListFailed, WatchFailed, WatchStartFailed};
     let Err(InitialListFailed(error) | WatchStartFailed(error) | WatchFailed(error)) = event else {
         return false;
@@ -193,33 +207,29 @@ where
 {
     let (store, mut writer) = reflector::store();
     let resource = ApiResource::erase::<K>(&());
-    let config = watcher::Config::default();
     let keep = move |event| {
-        let event = typed(event)?;
+        let event = converted(event, typed)?;
         seen(&event);
         writer.apply_watcher_event(&event);
         Some(event)
     };
-    let kind = resource.kind.clone();
-    let api = scope.api::<DynamicObject>(client, &resource);
-    let stream = recorded(api, kind, config, objects, changes, keep).applied_objects();
+    let api = scope.api::<false>(client, &resource);
+    let events = events(api, resource.kind.clone(), watcher::Config::default());
+    let stream = recorded(events, resource.kind, objects, changes, keep).applied_objects();
     (store, stream)
 }
 
 /// Records the events of a watch in `objects`, after `keep` has stored them. Changes are sent only after that, so
 /// that a controller which is triggered by one finds the new state.
-fn recorded<K: AnyObject, T: Send + 'static>(
-    api: Api<K>,
+fn recorded<T: Send + 'static>(
+    events: BoxStream<'static, watcher::Result<Event<Value>>>,
     kind: String,
-    config: watcher::Config,
     objects: Arc<Objects>,
     changes: UnboundedSender<Change>,
-    mut keep: impl FnMut(Event<K>) -> Option<T> + Send + 'static,
+    mut keep: impl FnMut(Event<Value>) -> Option<T> + Send + 'static,
 ) -> impl Stream<Item = watcher::Result<T>> + Send + 'static {
-    let mut notes = Notes { kind: kind.clone(), objects, listed: HashSet::new() };
-    let events = watch(api, config.timeout(WATCH_SECONDS).page_size(PAGE)).backoff(watch_backoff());
+    let mut notes = Notes { kind, objects, listed: HashSet::new() };
     events.filter_map(move |event| {
-        let event = event.inspect_err(|error| log_failure(&kind, error));
         let to_send: Vec<Change> = event.iter().flat_map(|event| notes.record(event)).collect();
         let is_complete = matches!(event, Ok(Event::InitDone));
         let kept = event.map(&mut keep).transpose();
@@ -239,25 +249,34 @@ fn log_failure(kind: &str, error: &watcher::Error) {
     tracing::warn!(kind, %error, "watch failed; it is tried again");
 }
 
-/// Converts an event to the type, without metadata that would take much memory. An object that cannot be parsed is
-/// skipped, so that it does not hide the others.
-fn typed<K: Resource + DeserializeOwned>(event: Event<DynamicObject>) -> Option<Event<K>> {
-    let parse = |object: DynamicObject| {
-        let name = object.name_any();
-        let mut object = object;
-        object.managed_fields_mut().clear();
-        if let Some(annotations) = &mut object.metadata.annotations {
-            annotations.remove(LAST_APPLIED);
-        }
-        object.try_parse().inspect_err(|error| tracing::warn!(name, %error, "an object cannot be read")).ok()
-    };
+/// Converts the object of an event. An object that cannot be converted is skipped, so that it does not hide the others.
+fn converted<A, B>(event: Event<A>, convert: impl FnOnce(A) -> Option<B>) -> Option<Event<B>> {
     Some(match event {
-        Event::Apply(object) => Event::Apply(parse(object)?),
-        Event::Delete(object) => Event::Delete(parse(object)?),
-        Event::InitApply(object) => Event::InitApply(parse(object)?),
+        Event::Apply(object) => Event::Apply(convert(object)?),
+        Event::Delete(object) => Event::Delete(convert(object)?),
+        Event::InitApply(object) => Event::InitApply(convert(object)?),
         Event::Init => Event::Init,
         Event::InitDone => Event::InitDone,
     })
+}
+
+/// Parses an object, and sets its kind. Items of a list have none, and objects with only metadata have another one.
+fn parse<const ONLY_METADATA: bool>(kind: &str, object: &Received<ONLY_METADATA>) -> Option<Value> {
+    let mut object =
+        object.parse().inspect_err(|error| tracing::warn!(kind, %error, "an object cannot be read")).ok()?;
+    object.as_object_mut()?.insert("kind".to_owned(), kind.into());
+    Some(object)
+}
+
+/// Converts an object to its type, without the last applied manifest, which would take much memory.
+fn typed<K: DeserializeOwned>(mut object: Value) -> Option<K> {
+    if let Some(Value::Object(annotations)) = object.pointer_mut("/metadata/annotations") {
+        annotations.remove(LAST_APPLIED);
+    }
+    let name = object["metadata"]["name"].as_str().unwrap_or_default().to_owned();
+    serde_json::from_value(object)
+        .inspect_err(|error| tracing::warn!(name, %error, "an object cannot be read"))
+        .ok()
 }
 
 /// Records the events of one watch.
@@ -269,7 +288,7 @@ struct Notes {
 }
 
 impl Notes {
-    fn record(&mut self, event: &Event<impl AnyObject>) -> Vec<Change> {
+    fn record(&mut self, event: &Event<Value>) -> Vec<Change> {
         match event {
             Event::Init => {
                 self.listed.clear();
@@ -282,25 +301,20 @@ impl Notes {
             Event::Apply(object) => vec![self.put(object)],
             Event::Delete(object) => vec![self.objects.remove(self.key(object))],
             Event::InitDone => {
-                let gone =
-                    self.objects.keys_of(&self.kind).into_iter().filter(|key| !self.listed.contains(key));
-                let changes = gone.map(|key| self.objects.remove(key)).collect();
-                self.listed.clear();
-                changes
+                let listed = std::mem::take(&mut self.listed);
+                let gone = self.objects.keys_of(&self.kind).into_iter().filter(|key| !listed.contains(key));
+                gone.map(|key| self.objects.remove(key)).collect()
             }
         }
     }
 
-    fn put(&self, object: &impl AnyObject) -> Change {
-        // It was parsed from JSON, so serialization cannot fail.
-        let mut value = serde_json::to_value(object).unwrap_or_default();
-        // The items of a list do not contain their kind, and objects with only metadata contain another one.
-        value["kind"] = self.kind.as_str().into();
-        self.objects.put(self.key(object), Observed::project(&value))
+    fn put(&self, object: &Value) -> Change {
+        self.objects.put(self.key(object), Observed::project(object))
     }
 
-    fn key(&self, object: &impl AnyObject) -> ObjectKey {
-        ObjectKey::new(&self.kind, &object.namespace().unwrap_or_default(), &object.name_any())
+    fn key(&self, object: &Value) -> ObjectKey {
+        let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default();
+        ObjectKey::new(&self.kind, text("namespace"), text("name"))
     }
 }
 
@@ -313,11 +327,12 @@ mod tests {
     use axum::http::{Request, Response};
     use futures::channel::mpsc::unbounded;
     use k8s_openapi::api::core::v1::ConfigMap;
+    use kube::ResourceExt;
     use kube::client::Body;
-    use kube::core::PartialObjectMetaExt;
     use serde_json::json;
 
     use super::*;
+    use crate::build::{POD_MONITOR, pod_monitors};
 
     #[test]
     fn a_failing_watch_is_retried_within_ten_seconds() {
@@ -325,48 +340,39 @@ mod tests {
         assert_eq!(pauses.len(), 100);
         assert!(pauses.iter().all(|pause| *pause <= Duration::from_secs(10)), "{pauses:?}");
     }
-    use crate::build::{POD_MONITOR, pod_monitors};
 
-    fn object(name: &str) -> DynamicObject {
-        let resource = ApiResource::erase::<ConfigMap>(&());
-        DynamicObject::new(name, &resource).within("n")
+    fn object(name: &str) -> Value {
+        json!({ "metadata": { "name": name, "namespace": "n" } })
+    }
+
+    /// The projection of an object that a watch for this kind has received.
+    fn projected(kind: &str, object: &Value) -> Observed {
+        let received: Received<false> = serde_json::from_str(&object.to_string()).unwrap();
+        Observed::project(&parse(kind, &received).unwrap())
     }
 
     #[test]
     fn listed_items_without_a_kind_get_the_kind_of_the_list() {
-        let objects = Arc::new(Objects::default());
-        let mut notes = Notes { kind: "Pod".to_owned(), objects: objects.clone(), listed: HashSet::new() };
-        let mut listed = object("a");
-        listed.types = None;
-        notes.record(&Event::InitApply(listed));
-        assert!(objects.get(&ObjectKey::new("Pod", "n", "a")).is_some_and(|pod| pod.instance.is_some()));
+        assert!(projected("Pod", &object("a")).instance.is_some());
     }
 
     #[test]
     fn the_last_applied_manifest_is_not_cached() {
         let mut applied = object("a");
-        let annotations = [LAST_APPLIED, "example.com/owner"].map(|key| (key.to_owned(), "{}".to_owned()));
-        applied.annotations_mut().extend(annotations);
-        let Some(Event::Apply(cached)) = typed::<ConfigMap>(Event::Apply(applied)) else {
-            panic!("it cannot be read")
-        };
+        applied["metadata"]["annotations"] = json!({ LAST_APPLIED: "{}", "example.com/owner": "{}" });
+        let cached: ConfigMap = typed(applied).unwrap();
         assert_eq!(cached.annotations().keys().collect::<Vec<_>>(), ["example.com/owner"]);
     }
 
     #[test]
     fn partial_metadata_is_projected_like_an_object() {
-        let objects = Arc::new(Objects::default());
-        let mut notes = Notes { kind: "Secret".to_owned(), objects: objects.clone(), listed: HashSet::new() };
-        let mut metadata = object("a").metadata;
-        let mut seen = |version: &str| {
-            metadata.resource_version = Some(version.to_owned());
-            let secret = metadata.clone().into_response_partial::<DynamicObject>();
-            notes.record(&Event::Apply(secret));
-            objects.get(&ObjectKey::new("Secret", "n", "a")).unwrap().content
+        let seen = |version: &str| {
+            let secret =
+                json!({ "kind": "PartialObjectMetadata", "metadata": { "resourceVersion": version } });
+            projected("Secret", &secret).content
         };
-        let first = seen("1");
-        assert_eq!(seen("1"), first);
-        assert_ne!(seen("2"), first);
+        assert_eq!(seen("1"), seen("1"));
+        assert_ne!(seen("2"), seen("1"));
     }
 
     /// An API server with one PodMonitor, or without the kind.
@@ -424,9 +430,9 @@ mod tests {
         for name in ["a", "b"] {
             notes.record(&Event::Apply(object(name)));
         }
-        notes.record(&Event::<DynamicObject>::Init);
+        notes.record(&Event::Init);
         notes.record(&Event::InitApply(object("b")));
-        let changes = notes.record(&Event::<DynamicObject>::InitDone);
+        let changes = notes.record(&Event::InitDone);
         assert_eq!(changes.len(), 1);
         assert!(changes[0].after.is_none() && changes[0].before.is_some());
         assert!(objects.get(&ObjectKey::new("ConfigMap", "n", "a")).is_none());
