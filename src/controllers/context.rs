@@ -4,14 +4,12 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use kube::Client;
-use kube::api::{Api, Patch, PatchParams};
-use kube::core::NamespaceResourceScope;
+use kube::api::{Api, ApiResource, Patch, PatchParams};
 use kube::runtime::controller::Action;
 use kube::{Resource, ResourceExt};
 use multigres_certs::PeerSecrets;
 use multigres_crds::kind::{Kind, StoredObject};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio_util::task::TaskTracker;
 
@@ -39,7 +37,7 @@ use crate::election::Fence;
 use crate::events::Events;
 use crate::memory::{Memories, PerObject};
 use crate::metrics::{Metrics, QueuedObject, ShardFacts};
-use crate::observe::{Change, ClusterIndex, ObjectKey, Objects, Observed};
+use crate::observe::{Change, ClusterIndex, ObjectKey, Objects, Observed, Received};
 use crate::reason::Reason;
 use crate::rollout::{Leaderless, ReadySince};
 use crate::status::{Trouble, is_starting};
@@ -175,6 +173,11 @@ impl Context {
         (!pod.deleting && !self.ended_pods.contains(&pod.uid)).then_some(pod)
     }
 
+    /// The API of a kind, for writes whose answers are not needed, and therefore not parsed.
+    pub fn api<K: Resource<DynamicType = ()>>(&self, namespace: &str) -> Api<Received> {
+        Api::namespaced_with(self.client.clone(), namespace, &ApiResource::erase::<K>(&()))
+    }
+
     /// Writes a status, unless it equals both the cached one and the one that was written last. Comparing only with
     /// the cache is not enough, because it may not contain the last write yet. Returns the time until the next
     /// attempt if the write is delayed, because the status contains no important change.
@@ -185,10 +188,7 @@ impl Context {
         status: &S,
     ) -> Result<Option<Duration>, Error>
     where
-        K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
-            + Clone
-            + DeserializeOwned
-            + std::fmt::Debug,
+        K: Resource<DynamicType = ()>,
         S: Serialize,
     {
         let uid = object.uid_str();
@@ -210,9 +210,8 @@ impl Context {
             "status": &status,
         });
         let params = PatchParams::apply(STATUS_MANAGER).force();
-        let api: Api<K> = Api::namespaced(self.client.clone(), namespace);
         let patch = Patch::Apply(&patch);
-        match api.patch_status(&name, &params, &patch).await {
+        match self.api::<K>(namespace).patch_status(&name, &params, &patch).await {
             Err(error) if timed_out(&error) => Err(Error::StatusTimedOut(name)),
             Err(kube::Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(None),
             Err(error) => Err(Error::Status(name, Box::new(error))),

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use kube::ResourceExt;
-use kube::api::{Api, Patch};
+use kube::api::Patch;
 use multigres_crds::address::is_managed_etcd;
 use multigres_crds::kind::StoredObject;
 use serde_json::json;
@@ -122,7 +122,7 @@ pub fn has_finalizer<K: Child>(child: &K) -> bool {
 }
 
 async fn set_finalizers<K: Child>(child: &K, cx: &Context, finalizers: Vec<&str>) -> kube::Result<()> {
-    let api: Api<K> = Api::namespaced(cx.client.clone(), child.namespace_str());
+    let api = cx.api::<K>(child.namespace_str());
     // Write the whole list, and only if it has not changed since it was read.
     let patch =
         json!({ "metadata": { "resourceVersion": child.resource_version(), "finalizers": finalizers } });
