@@ -78,10 +78,7 @@ pub async fn run<K: Controlled>(
         .reconcile_all_on(futures::stream::once(std::future::ready(())).chain(futures::stream::pending()))
         .graceful_shutdown_on(lifecycle.shutdown.cancelled_owned())
         .run(
-            move |object: Arc<K>, context| {
-                let span = span_of(&*object);
-                reconcile_in_turn(object, cached.clone(), turns.clone(), context).instrument(span)
-            },
+            move |object, context| reconcile_in_turn(object, cached.clone(), turns.clone(), context),
             move |object, error, context| {
                 span_of(&*object).in_scope(|| tracing::warn!(%error, "reconciliation failed"));
                 Action::requeue(context.failures.backoff(object.uid_str()))
@@ -106,11 +103,12 @@ async fn reconcile_in_turn<K: Controlled>(
     context.queue.remove(latest.uid_str());
     let metrics = context.metrics.clone();
     let started = Instant::now();
-    // On the heap, so that waiting objects take little memory.
-    let result = Box::pin(latest.reconcile(context)).await;
+    // Waiting objects should take little memory, so the span begins only now, and the future is on the heap.
+    let span = span_of(&*latest);
+    let result = Box::pin(latest.reconcile(context).instrument(span.clone())).await;
     let taken = started.elapsed();
     turns.record(object.uid_str(), taken);
-    tracing::debug!(milliseconds = taken.as_secs_f64() * 1000.0, "reconciled");
+    span.in_scope(|| tracing::debug!(milliseconds = taken.as_secs_f64() * 1000.0, "reconciled"));
     metrics.reconciled(K::KIND.as_str(), taken, result.as_ref().map(|_| ()).map_err(|_| "status"));
     result
 }
