@@ -11,6 +11,8 @@ mod immutable;
 mod patches;
 mod requests;
 
+use std::hash::{DefaultHasher, Hash, Hasher};
+
 use kube::Client;
 use kube::api::{
     Api, ApiResource, DeleteParams, DynamicObject, Patch, PatchParams, PostParams, Preconditions,
@@ -156,12 +158,11 @@ impl Applier {
         owner: &OwnerReference,
         cached: Cached<'_>,
     ) -> Result<Applied, ApplyError> {
-        let desired = with_owner(manifest, owner);
         let object = WantedObject {
             api: self.api(&manifest.resource, &manifest.namespace),
             key: manifest.key(),
             owner_uid: &owner.uid,
-            digest: content(&desired),
+            digest: digest(manifest),
         };
         let verified = self.verified.get(&owner.uid, &object.key);
         if let (Cached::Present(seen), Some(verified)) = (cached, verified)
@@ -169,6 +170,7 @@ impl Applier {
         {
             return Ok(Applied { outcome: Outcome::Unchanged, immutable: Vec::new() });
         }
+        let desired = with_owner(manifest, owner);
         let is_new = matches!(cached, Cached::Absent) && verified.is_none();
         match self.get_or_create(&object.api, &object.key, &desired, is_new).await? {
             Found::Created(created) => {
@@ -358,6 +360,13 @@ impl Manifest {
     pub fn key(&self) -> ObjectKey {
         ObjectKey::new(&self.resource.kind, &self.namespace, &self.name)
     }
+}
+
+/// Digest of a manifest. The owner is not part of it, because digests are remembered for each owner.
+fn digest(manifest: &Manifest) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (content(&manifest.body), manifest.ownership).hash(&mut hasher);
+    hasher.finish()
 }
 
 /// The manifest with its owner reference.

@@ -23,7 +23,7 @@ pub struct Manifest {
 }
 
 /// Ownership of an object by the child that it was built from.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Ownership {
     /// The child is the controller. The object is deleted with it.
     #[default]

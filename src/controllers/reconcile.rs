@@ -36,12 +36,13 @@ async fn reconcile<K: Child>(child: Arc<K>, cx: Arc<Context>) -> Result<Action, 
         return finalize(child.as_ref(), &cx).await;
     }
     let manifests = child.build(&cx.environment);
-    let mut plan = ChildPlan::unrestricted(&manifests);
-    let mut application = Application::default();
-    if !child.paused() {
-        plan = child.plan(&cx, &manifests).await;
-        application = reconcile_objects(child.as_ref(), &cx, &plan).await;
-    }
+    let (plan, application) = if child.paused() {
+        (ChildPlan::unrestricted(&manifests), Application::default())
+    } else {
+        let plan = child.plan(&cx, &manifests).await;
+        let application = reconcile_objects(child.as_ref(), &cx, &plan).await;
+        (plan, application)
+    };
     let Application { troubles, immutable, uncached, .. } = application;
     // Others may write the objects of a paused child, so the cache may never show the operator's last write.
     let mut survey =
