@@ -29,12 +29,17 @@ const STRING_MAPS: [&str; 8] =
 /// Strings that API servers store even if they are empty, because empty and absent have different meanings.
 const STORED_IF_EMPTY: [&str; 1] = ["storageClassName"];
 
+/// The ServiceAccount of a pod template, and its deprecated alias. API servers copy each of them to the other, and the
+/// copy has no owner. So the ServiceAccount remains unless a replacement removes both.
+const SERVICE_ACCOUNT: [&str; 2] =
+    ["/spec/template/spec/serviceAccountName", "/spec/template/spec/serviceAccount"];
+
 /// The differences, as JSON pointers into the live object.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Drift {
     /// Desired values that are missing or different.
     pub changed: Vec<String>,
-    /// Fields that another field manager added.
+    /// Fields that another field manager or the API server added. An apply does not remove them.
     pub added: Vec<String>,
     /// Fields that the operator applied earlier and no longer wants.
     pub dropped: Vec<String>,
@@ -55,6 +60,9 @@ impl Drift {
                     collect_field(name, inner, desired, live, &mut FieldPointer::default(), found);
                 }
             }
+        }
+        if drift.unwanted().any(|pointer| SERVICE_ACCOUNT.contains(&pointer.as_str())) {
+            drift.added.extend(SERVICE_ACCOUNT.map(str::to_owned));
         }
         for found in [&mut drift.added, &mut drift.dropped] {
             found.sort_by_cached_key(|pointer| in_list_order(pointer));

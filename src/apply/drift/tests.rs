@@ -43,6 +43,25 @@ fn a_key_added_to_a_map_with_one_owner_is_found() {
     }
 }
 
+#[test]
+fn a_service_account_is_removed_together_with_its_alias() {
+    let with_pod = |pod: Value| json!({ "template": { "spec": pod } });
+    let desired = json!({ "spec": with_pod(json!({})) });
+    let spec = with_pod(json!({ "serviceAccountName": "old", "serviceAccount": "old" }));
+    for (manager, field) in
+        [(US, "f:serviceAccountName"), ("other", "f:serviceAccountName"), ("other", "f:serviceAccount")]
+    {
+        let fields = json!({ "f:spec": { "f:template": { "f:spec": { field: {} } } } });
+        let entry = json!({ "manager": manager, "operation": "Apply", "fieldsV1": fields });
+        let live = json!({ "metadata": { "managedFields": [entry] }, "spec": spec });
+        let drift = Drift::between(&desired, &live, US);
+        assert!(!drift.added.is_empty(), "an apply would keep the alias");
+        assert_eq!(repaired(&desired, &live, &drift)["spec"], desired["spec"], "{manager} {field}");
+    }
+    // A mutating webhook owns no fields, and may choose the ServiceAccount.
+    assert!(Drift::between(&desired, &live(&spec, &json!({})), US).is_none());
+}
+
 /// `kubectl rollout restart` adds an annotation to a template without any.
 #[test]
 fn an_annotation_added_to_a_template_is_named() {
