@@ -124,9 +124,10 @@ pub fn is_instance(object: &Value) -> bool {
     object["kind"] == "Pod" && !object["metadata"]["labels"]["multigres.com/shard"].is_null()
 }
 
-/// True for the name of a Secret with certificates. It contains no data of users.
-pub fn is_certificate(secret: &str) -> bool {
-    secret.ends_with("-pgbackrest")
+/// True for the name of a Secret with certificates, or with the password of the exporter. If it is missing, the operator
+/// generates other content, and no data is lost.
+pub fn is_regenerated(secret: &str) -> bool {
+    secret.ends_with("-pgbackrest") || secret.ends_with("-monitor")
 }
 
 fn is_data(key: &Key) -> bool {
@@ -245,13 +246,13 @@ fn strip(spec: &mut Value) {
     }
 }
 
-/// Data of a ConfigMap or Secret, with a fixed text instead of the password. Certificates differ each time, so only
-/// the names of their fields are included.
+/// Data of a ConfigMap or Secret, with a fixed text instead of the password. Regenerated Secrets differ each time, so
+/// only the names of their fields are included.
 fn data(object: &Value, all: &Objects) -> Value {
     if object["kind"] != "Secret" {
         return object["data"].clone();
     }
-    if is_certificate(&text(&object["metadata"]["name"])) {
+    if is_regenerated(&text(&object["metadata"]["name"])) {
         return object["data"].as_object().into_iter().flatten().map(|(name, _)| name.as_str()).collect();
     }
     let decode = |value: &Value| {

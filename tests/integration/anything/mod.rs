@@ -5,8 +5,8 @@
 //! second namespace. Both namespaces must get the same objects, and then no more writes may occur.
 //!
 //! `ANYTHING_SEQUENCES=200` runs 200 sequences, and `ANYTHING_SEEDS=1f,2e` runs those with these seeds. `ROUND=12`
-//! sets the number of sequences in a round, and `PARALLEL=3` the number of rounds at the same time, each on its own
-//! control plane. `regressions.txt` contains the seeds of sequences that have failed before. `make test` runs only
+//! sets the number of sequences in a round, and `PARALLEL=3` the number of rounds at the same time. Each round has its
+//! own control plane. `regressions.txt` contains the seeds of sequences that have failed before. `make test` runs only
 //! these, so its result does not depend on chance.
 
 mod compare;
@@ -22,14 +22,14 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use futures::future::{join, join_all};
+use futures::future::join_all;
 use futures::{StreamExt, stream};
 use serde_json::{Value, json};
 use testbed::Options;
 use testbed::audit::{AuditEntry, Marker};
 use tokio::time::sleep;
 
-use self::compare::{Comparison, compare, is_certificate, names};
+use self::compare::{Comparison, compare, is_regenerated, names};
 use self::drift::set_running;
 use self::faults::Operator;
 use self::namespaces::delete_all;
@@ -73,26 +73,24 @@ fn number(variable: &str) -> Option<usize> {
     std::env::var(variable).ok().map(|number| number.parse().unwrap())
 }
 
-/// Runs rounds on a control plane, one after another, until none is left. The namespaces of a round are deleted
-/// during the next one, because Kubernetes takes half a minute to delete a namespace with pods.
+/// Runs rounds, one after another, until none is left. Each has a control plane of its own. Only the first one ends with
+/// the deletion of its namespaces, because Kubernetes takes as long for this as for the whole round.
 async fn run_rounds<'s>(rounds: &Mutex<impl Iterator<Item = (usize, &'s [u64])>>, report: &Mutex<Report>) {
-    let operator = operator().await;
-    let requests = Requests(operator.installation.control_plane.client());
     let next = || rounds.lock().unwrap().next();
-    let (mut left, mut order) = (Vec::new(), 0);
     while let Some((index, seeds)) = next() {
-        let done = Box::pin(round(index, seeds, &operator, &requests));
-        let ((done, namespaces), finished) = join(done, delete_all(&requests, &left, order)).await;
-        (left, order) = (namespaces, seeds[0]);
+        let operator = operator().await;
+        let requests = Requests(operator.installation.control_plane.client());
+        let (mut done, namespaces) = Box::pin(round(index, seeds, &operator, &requests)).await;
+        if index == 0 {
+            let (finished, restarts) =
+                operator.with_restarts(delete_all(&requests, &namespaces, seeds[0])).await;
+            (done.namespaces, done.finished) = (namespaces.len(), finished);
+            done.restarts += restarts;
+        }
         let mut report = report.lock().unwrap();
         report.add(done);
-        report.finished += finished;
         report.print_progress();
     }
-    let (finished, restarts) = operator.with_restarts(delete_all(&requests, &left, order)).await;
-    let mut report = report.lock().unwrap();
-    report.finished += finished;
-    report.restarts += restarts;
 }
 
 fn regressions() -> Vec<u64> {
@@ -172,7 +170,6 @@ async fn round(
     }
     let namespaces: Vec<String> =
         worlds.iter().flat_map(|world| [world.namespace.clone(), fresh_namespace(world)]).collect();
-    report.namespaces += namespaces.len();
     (report, namespaces)
 }
 
@@ -219,6 +216,7 @@ async fn until_converged(worlds: &[World], specs: &[Option<Value>], requests: &R
     let began = Instant::now();
     let expected: Vec<Vec<Key>> = specs.iter().map(|spec| expected(spec.as_ref())).collect();
     loop {
+        let reading = Instant::now();
         let objects = requests.snapshot().await;
         let compared: Vec<Comparison> = worlds
             .iter()
@@ -231,7 +229,8 @@ async fn until_converged(worlds: &[World], specs: &[Option<Value>], requests: &R
         }
         let stale = compared.iter().flat_map(|comparison| &comparison.stale_pods);
         join_all(stale.map(|pod| set_running(requests, pod, false))).await;
-        sleep(Duration::from_secs(1)).await;
+        // Reading all objects is expensive, so most of the time is left to the controllers.
+        sleep((3 * reading.elapsed()).clamp(Duration::from_secs(1), QUIET)).await;
     }
 }
 
@@ -284,8 +283,8 @@ fn deleted_data(worlds: &[World], entries: &[AuditEntry]) -> BTreeMap<String, Ve
     for entry in entries.iter().filter(|entry| entry.verb.starts_with("delete") && entry.code < 300) {
         let holds_data = match entry.resource.as_str() {
             "persistentvolumeclaims" => true,
-            // Connection Secrets are derived from the password, and certificates are issued again.
-            "secrets" => !entry.name.ends_with("-connection") && !is_certificate(&entry.name),
+            // Connection Secrets are derived from the password.
+            "secrets" => !entry.name.ends_with("-connection") && !is_regenerated(&entry.name),
             _ => false,
         };
         let is_kept =
