@@ -8,7 +8,26 @@ pub mod source;
 use std::io::{self, Write};
 
 use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 use serde_saphyr::{SerializerOptions, ser_options};
+
+/// Reads a text with at most one document. An empty text is read as null.
+///
+/// # Errors
+/// If the text is not YAML, has several documents, or does not match the type.
+pub fn read<T: DeserializeOwned>(text: &str) -> io::Result<T> {
+    let documents = parse::read(text).map_err(|error| match error.span {
+        Some(span) => io::Error::other(format!("line {}: {}", span.line, error.message)),
+        None => io::Error::other(error.message),
+    })?;
+    let value = match &documents[..] {
+        [] => Value::Null,
+        [document] => document.value(),
+        _ => return Err(io::Error::other("the text has several documents; keep only one")),
+    };
+    Ok(serde_json::from_value(value)?)
+}
 
 /// Writes objects as one stream of documents.
 ///

@@ -37,7 +37,7 @@ pub async fn run(args: &Args) -> Exit {
     let client = Clients::configure(args.kubeconfig.as_deref(), "check-admission").await?.calls()?;
     let clusters: Api<MultigresCluster> = Api::namespaced(client, &args.namespace);
     let dry_run = PostParams { dry_run: true, ..PostParams::default() };
-    let answer = clusters.create(&dry_run, &serde_saphyr::from_str(CLUSTER)?).await;
+    let answer = clusters.create(&dry_run, &crate::yaml::read(CLUSTER)?).await;
     let admitted = answer.context("a small cluster cannot be created")?;
     // The mutating webhook sets this field for every new cluster.
     if admitted.spec.workload_revision.is_none() {
@@ -64,6 +64,6 @@ mod tests {
         let is_wrong =
             validate::print_errors(&documents::read(&[file.path().to_owned()]), &mut output).unwrap();
         assert!(!is_wrong, "{}", String::from_utf8_lossy(&output));
-        assert!(serde_saphyr::from_str::<MultigresCluster>(CLUSTER).is_ok());
+        assert!(crate::yaml::read::<MultigresCluster>(CLUSTER).is_ok());
     }
 }

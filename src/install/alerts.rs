@@ -38,7 +38,7 @@ struct Alert {
 const LABELS: [&str; 6] = ["namespace", "cluster", "cell", "database", "shard", "reason"];
 
 fn alerts() -> io::Result<Vec<Alert>> {
-    let alerts: Vec<Alert> = serde_saphyr::from_str(ALERTS).map_err(io::Error::other)?;
+    let alerts: Vec<Alert> = crate::yaml::read(ALERTS)?;
     Ok(alerts.into_iter().flat_map(for_each_reason).collect())
 }
 

@@ -36,7 +36,7 @@ struct Panel {
 
 /// The dashboards, by name.
 pub(super) fn dashboards() -> io::Result<BTreeMap<String, Value>> {
-    let dashboards: Vec<Dashboard> = serde_saphyr::from_str(DASHBOARDS).map_err(io::Error::other)?;
+    let dashboards: Vec<Dashboard> = crate::yaml::read(DASHBOARDS)?;
     Ok(dashboards.into_iter().map(|dashboard| (dashboard.name.clone(), render(&dashboard))).collect())
 }
 
