@@ -1,25 +1,28 @@
 //! The objects of an installation of the operator, except the CRDs.
 //!
-//! `multigres-operator manifests` prints them. The Helm chart is generated from the same code, with Helm's
-//! expressions instead of values ([`chart`]), so the two are always the same.
+//! `multigres-operator manifests` prints them, for the same values as the Helm chart. The chart's permissions and
+//! webhooks are generated from this code ([`chart`]), and tests compare all objects of both for each value.
 
 mod alerts;
+mod cert_manager;
 pub mod chart;
 mod dashboards;
+mod monitoring;
 mod rbac;
-pub mod values;
+mod values;
+mod webhooks;
 mod workload;
 
-use std::io::{self, Write};
+use std::fs;
+use std::io::Write;
 
 use multigres_crds::{defaults, labels};
-use multigres_webhooks::wire::configuration::{self, Client, Settings};
 use serde_json::{Value, json};
 
+use values::{Texts, Values, or};
 pub use workload::OPS_PORT;
-use workload::OperatorPod;
 
-/// Name of every object of the installation.
+/// Default name of the objects of the installation. The Service and the webhook configurations always have it.
 pub const NAME: &str = labels::OPERATOR;
 /// Port of the Service that API servers call.
 const SERVICE_PORT: i32 = 443;
@@ -27,8 +30,6 @@ const SERVICE_PORT: i32 = 443;
 pub const NAMESPACE: &str = defaults::OPERATOR_NAMESPACE;
 /// The image of this version. It is not in a registry yet; `make image` builds it.
 pub const IMAGE: &str = concat!("multigres-operator:", env!("CARGO_PKG_VERSION"));
-/// Default number of pods of the operator.
-const REPLICAS: i32 = 2;
 
 /// Address of the documentation.
 pub const MANUAL: &str = concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/main/docs/");
@@ -39,12 +40,16 @@ pub struct ManifestsArgs {
     /// Namespace of the operator
     #[arg(long, default_value = NAMESPACE)]
     pub namespace: String,
-    /// Image of the operator
-    #[arg(long, default_value = IMAGE)]
-    pub image: String,
-    /// Pods of the operator; all of them answer admission, one reconciles
-    #[arg(long, default_value_t = REPLICAS, value_parser = clap::value_parser!(i32).range(1..))]
-    pub replicas: i32,
+    /// File with values of the Helm chart; repeat for more. The other options take precedence. The value crds.create
+    /// has no effect, because `multigres-operator crds` prints the CustomResourceDefinitions
+    #[arg(long, short = 'f', value_name = "FILE", value_parser = read_values)]
+    pub values: Vec<Value>,
+    /// Image of the operator. Default: multigres-operator with the tag of this version
+    #[arg(long)]
+    pub image: Option<String>,
+    /// Pods of the operator; all of them answer admission, one reconciles. Default: 2
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    pub replicas: Option<u16>,
     /// Address at which API servers reach the webhooks of an operator outside of the cluster (https://HOST:PORT)
     #[arg(long, value_name = "URL", value_parser = https_url)]
     pub webhook_url: Option<String>,
@@ -67,8 +72,9 @@ impl Default for ManifestsArgs {
     fn default() -> Self {
         Self {
             namespace: NAMESPACE.to_owned(),
-            image: IMAGE.to_owned(),
-            replicas: REPLICAS,
+            values: Vec::new(),
+            image: None,
+            replicas: None,
             webhook_url: None,
             user: None,
             watch_namespaces: Vec::new(),
@@ -80,17 +86,28 @@ impl Default for ManifestsArgs {
 
 impl ManifestsArgs {
     /// Writes the manifests as YAML.
-    pub fn run(&self, out: &mut impl Write) -> io::Result<()> {
-        crate::yaml::write(&manifests(self), out)
+    pub fn run(&self, out: &mut impl Write) -> anyhow::Result<()> {
+        Ok(crate::yaml::write(&manifests(self)?, out)?)
     }
 
-    /// Arguments of the operator's container.
-    fn container_arguments(&self) -> Vec<String> {
-        let watched = self.watch_namespaces.iter().map(|namespace| format!("--watch-namespace={namespace}"));
-        let secret = self.certificate_secret.iter().map(|name| format!("--certificate-secret={name}"));
-        let further = self.arguments.iter().cloned();
-        std::iter::once("run".to_owned()).chain(watched).chain(secret).chain(further).collect()
+    /// The values of the files, changed by the other options.
+    fn merged_values(&self) -> anyhow::Result<Values> {
+        let mut values = Values::merged(&self.values)?;
+        values.replicas = self.replicas.unwrap_or(values.replicas);
+        if !self.watch_namespaces.is_empty() {
+            values.watch_namespaces.clone_from(&self.watch_namespaces);
+        }
+        if let Some(secret) = &self.certificate_secret {
+            values.webhook.certificate_secret.clone_from(secret);
+            values.webhook.cert_manager.enabled = false;
+        }
+        values.extra_args.extend(self.arguments.iter().cloned());
+        Ok(values)
     }
+}
+
+fn read_values(path: &str) -> std::io::Result<Value> {
+    crate::yaml::read(&fs::read_to_string(path)?)
 }
 
 fn https_url(url: &str) -> Result<String, &'static str> {
@@ -101,9 +118,9 @@ fn https_url(url: &str) -> Result<String, &'static str> {
     Ok(url.to_owned())
 }
 
-/// Name of the operator's ServiceAccount as a user of the API server.
-pub fn service_account_user(namespace: &str) -> String {
-    format!("system:serviceaccount:{namespace}:{NAME}")
+/// Name of a ServiceAccount as a user of the API server.
+pub fn service_account_user(namespace: &str, name: &str) -> String {
+    format!("system:serviceaccount:{namespace}:{name}")
 }
 
 /// DNS names of the Service, for which the serving certificate is issued. API servers use the first one.
@@ -112,90 +129,105 @@ pub fn service_names(namespace: &str) -> [String; 3] {
 }
 
 /// All objects, in the order in which they can be applied.
-pub fn manifests(args: &ManifestsArgs) -> Vec<Value> {
-    let service_account = service_account_user(&args.namespace);
-    let installation = Installation {
-        namespace: &args.namespace,
-        user: args.user.as_deref().unwrap_or(&service_account),
-        client: args.webhook_url.clone().map_or_else(|| service(&args.namespace), Client::Url),
-        pod: args.webhook_url.is_none().then(|| OperatorPod {
-            image: &args.image,
-            replicas: args.replicas,
-            arguments: args.container_arguments(),
-        }),
-        watch_namespaces: &args.watch_namespaces,
-        certificate_secret: args.certificate_secret.as_deref(),
-    };
+///
+/// # Errors
+/// If the values are invalid.
+pub fn manifests(args: &ManifestsArgs) -> anyhow::Result<Vec<Value>> {
+    let installation = Installation::new(args)?;
     let mut objects = vec![namespace(&args.namespace)];
-    objects.extend(installation.rbac());
-    objects.extend(installation.workload());
-    objects.extend(installation.webhooks());
-    objects
+    objects.extend(rbac::objects(&installation));
+    if installation.has_pods() {
+        objects.extend(cert_manager::objects(&installation));
+        objects.extend(workload::objects(&installation));
+    }
+    objects.extend(webhooks::configurations(&installation));
+    objects.extend(monitoring::objects(&installation)?);
+    Ok(objects)
 }
 
 /// Settings of the manifests.
-struct Installation<'a> {
-    namespace: &'a str,
-    /// User name of the operator at the API server.
-    user: &'a str,
-    client: Client,
-    /// None if the operator runs outside of the Kubernetes cluster.
-    pod: Option<OperatorPod<'a>>,
-    /// Empty if the operator watches all namespaces.
-    watch_namespaces: &'a [String],
-    /// Secret of a certificate that another program writes.
-    certificate_secret: Option<&'a str>,
+struct Installation {
+    namespace: String,
+    values: Values,
+    image: String,
+    /// User as which the operator connects, instead of its ServiceAccount.
+    user: Option<String>,
+    /// Address of an operator that runs outside of the Kubernetes cluster.
+    webhook_url: Option<String>,
 }
 
-impl Installation<'_> {
-    fn rbac(&self) -> Vec<Value> {
-        let everywhere = self.watch_namespaces.is_empty();
-        let mut objects = rbac::objects(self.namespace, self.user, everywhere, self.certificate_secret);
-        for watched in self.watch_namespaces {
-            objects.extend(rbac::namespaced(watched, self.namespace, self.user));
+impl Installation {
+    fn new(args: &ManifestsArgs) -> anyhow::Result<Self> {
+        let values = args.merged_values()?;
+        Ok(Self {
+            namespace: args.namespace.clone(),
+            image: args.image.clone().unwrap_or_else(|| values.image.reference()),
+            user: args.user.clone(),
+            webhook_url: args.webhook_url.clone(),
+            values,
+        })
+    }
+
+    /// True if the operator runs inside the Kubernetes cluster.
+    fn has_pods(&self) -> bool {
+        self.webhook_url.is_none()
+    }
+
+    /// Name of the objects that no program looks up by name.
+    fn name(&self) -> &str {
+        or(&self.values.fullname_override, or(&self.values.name_override, NAME))
+    }
+
+    fn service_account(&self) -> &str {
+        or(&self.values.service_account.name, NAME)
+    }
+
+    fn service_account_user(&self) -> String {
+        service_account_user(&self.namespace, self.service_account())
+    }
+
+    /// Secret with the webhooks' certificate, if another program writes it.
+    fn certificate_secret(&self) -> Option<String> {
+        let webhook = &self.values.webhook;
+        if webhook.cert_manager.enabled {
+            return Some(cert_manager::certificate_name(self));
         }
-        objects.extend(rbac::people());
-        objects
+        Some(webhook.certificate_secret.clone()).filter(|name| !name.is_empty())
     }
 
-    fn workload(&self) -> Vec<Value> {
-        self.pod.as_ref().map(|pod| workload::objects(self.namespace, pod)).unwrap_or_default()
+    /// Labels of every object.
+    fn labels(&self) -> Texts {
+        self.labels_with(&Texts::new())
     }
 
-    /// The webhook configurations. The operator adds the `caBundle` itself.
-    fn webhooks(&self) -> Vec<Value> {
-        let settings =
-            Settings { client: self.client.clone(), operator_user: self.user.to_owned(), ca_bundle: None };
-        let mut both =
-            vec![json!(configuration::mutating(&settings)), json!(configuration::validating(&settings))];
-        if !self.watch_namespaces.is_empty() {
-            for configuration in &mut both {
-                limit(configuration, self.watch_namespaces);
-            }
-        }
-        both
+    /// Labels of every object and further ones, which take precedence over `commonLabels`.
+    fn labels_with(&self, further: &Texts) -> Texts {
+        self.values.common_labels.clone().into_iter().chain(further.clone()).chain(selector()).collect()
     }
-}
 
-/// Limits a webhook configuration to these namespaces.
-fn limit(configuration: &mut Value, namespaces: &[String]) {
-    let webhooks = configuration["webhooks"].as_array_mut().into_iter().flatten();
-    for expressions in
-        webhooks.filter_map(|webhook| webhook["namespaceSelector"]["matchExpressions"].as_array_mut())
-    {
-        expressions
-            .push(json!({ "key": "kubernetes.io/metadata.name", "operator": "In", "values": namespaces }));
+    /// Metadata of an object in the operator's namespace.
+    fn metadata(&self, name: &str) -> Value {
+        self.labeled_metadata(name, &Texts::new())
+    }
+
+    /// Metadata of an object in the operator's namespace, with further labels.
+    fn labeled_metadata(&self, name: &str, further: &Texts) -> Value {
+        json!({ "name": name, "namespace": self.namespace, "labels": self.labels_with(further) })
     }
 }
 
-/// Address of the webhooks for an operator that runs inside the Kubernetes cluster.
-fn service(namespace: &str) -> Client {
-    Client::Service { namespace: namespace.to_owned(), name: NAME.to_owned(), port: SERVICE_PORT }
+/// Labels that select the operator's pods.
+fn selector() -> Texts {
+    [(labels::APP_NAME.to_owned(), NAME.to_owned())].into()
 }
 
-/// Labels of every object of the installation; they also select its pods.
-fn labels() -> Value {
-    json!({ "app.kubernetes.io/name": NAME })
+/// Removes the fields of an object that are null, false or empty, as the chart does. Nested objects are not changed.
+fn without_empty(mut object: Value) -> Value {
+    let empty = [Value::Null, json!(false), json!(""), json!([]), json!({})];
+    if let Some(fields) = object.as_object_mut() {
+        fields.retain(|_, value| !empty.contains(value));
+    }
+    object
 }
 
 fn namespace(name: &str) -> Value {

@@ -127,7 +127,8 @@ pub async fn run(args: RunArgs) -> anyhow::Result<()> {
     let (client, watches) = (clients.calls()?, clients.watches()?);
     let election = Election::new(Api::<Lease>::namespaced(clients.lease_calls()?, &args.namespace), identity);
     let server = Server::bind(&args.server)?;
-    let user = args.user.clone().unwrap_or_else(|| install::service_account_user(&args.namespace));
+    let user =
+        args.user.clone().unwrap_or_else(|| install::service_account_user(&args.namespace, install::NAME));
 
     let dependencies = dependencies(&args, &clients, &watches, election.fence(), &metrics)?;
     let engines: Vec<Engine> =

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::{env, fs};
 
+use assert_json_diff::{CompareMode, Config, assert_json_matches_no_panic};
 use multigres_crds::schema::crds;
 use multigres_operator::install::chart::{ChartFile, files};
 use multigres_operator::install::{IMAGE, ManifestsArgs, manifests};
@@ -105,9 +106,14 @@ fn by_name(objects: Vec<Value>) -> BTreeMap<String, Value> {
     objects.into_iter().map(|object| (name(&object), object)).collect()
 }
 
+/// Arguments of `manifests` with values of the chart.
+fn with_values(values: &Value) -> ManifestsArgs {
+    ManifestsArgs { namespace: "ops".to_owned(), values: vec![values.clone()], ..ManifestsArgs::default() }
+}
+
 /// Values of the chart, and equivalent arguments of `manifests`.
 fn same_settings() -> [(Value, ManifestsArgs); 3] {
-    let defaults = || ManifestsArgs { namespace: "ops".to_owned(), ..ManifestsArgs::default() };
+    let defaults = || with_values(&json!({}));
     let watched = ["shop", "bank"];
     let others = json!({
         "replicas": 3,
@@ -124,8 +130,8 @@ fn same_settings() -> [(Value, ManifestsArgs); 3] {
         (
             others,
             ManifestsArgs {
-                replicas: 3,
-                image: "r.example/operator:v1".to_owned(),
+                replicas: Some(3),
+                image: Some("r.example/operator:v1".to_owned()),
                 certificate_secret: Some("tls".to_owned()),
                 arguments: vec!["--topology=absent".to_owned()],
                 ..defaults()
@@ -148,24 +154,37 @@ fn without_labels_of_helm(object: &mut Value) {
     }
 }
 
-#[test]
-fn the_chart_installs_the_same_objects_as_the_manifests_command() {
-    for (values, arguments) in same_settings() {
-        let mut rendered = by_name(render(&values).unwrap());
-        rendered.retain(|_, object| !is_of_test(object));
-        rendered.values_mut().for_each(without_labels_of_helm);
-        // The chart does not contain the namespace, because Helm creates it.
-        let mut expected = by_name(manifests(&arguments).split_off(1));
-        for crd in crds() {
-            let mut crd = json!(crd);
-            crd["metadata"]["annotations"] = json!({ "helm.sh/resource-policy": "keep" });
-            expected.extend(by_name(vec![crd]));
-        }
-        assert_eq!(rendered.keys().collect::<Vec<_>>(), expected.keys().collect::<Vec<_>>());
-        for (name, object) in expected {
-            assert_json_diff::assert_json_eq!(rendered[&name], object);
-        }
+/// Asserts that `manifests` prints the objects that Helm has rendered, except for the CustomResourceDefinitions.
+fn assert_same_objects(rendered: &BTreeMap<String, Value>, arguments: &ManifestsArgs) {
+    let mut rendered = rendered.clone();
+    rendered.retain(|_, object| !is_of_test(object) && object["kind"] != "CustomResourceDefinition");
+    rendered.values_mut().for_each(without_labels_of_helm);
+    // The chart does not contain the namespace, because Helm creates it.
+    let printed = by_name(manifests(arguments).unwrap().split_off(1));
+    assert_eq!(Vec::from_iter(rendered.keys()), Vec::from_iter(printed.keys()), "{arguments:?}");
+    for (name, object) in printed {
+        let same = assert_json_matches_no_panic(&rendered[&name], &object, Config::new(CompareMode::Strict));
+        same.unwrap_or_else(|difference| panic!("{name} with {arguments:?}: {difference}"));
     }
+}
+
+#[test]
+fn the_options_of_the_manifests_command_match_values_of_the_chart() {
+    for (values, arguments) in same_settings() {
+        assert_same_objects(&by_name(render(&values).unwrap()), &arguments);
+    }
+}
+
+#[test]
+fn the_chart_installs_the_definitions_and_keeps_them() {
+    let mut rendered = by_name(render(&json!({})).unwrap());
+    rendered.retain(|_, object| object["kind"] == "CustomResourceDefinition");
+    let kept = crds().into_iter().map(|crd| {
+        let mut crd = json!(crd);
+        crd["metadata"]["annotations"] = json!({ "helm.sh/resource-policy": "keep" });
+        crd
+    });
+    assert_json_diff::assert_json_eq!(rendered, by_name(kept.collect()));
 }
 
 #[test]

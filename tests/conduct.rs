@@ -69,7 +69,7 @@ fn granted() -> Vec<Granted> {
     let certificate_secret = Some("webhook-certificate".to_owned());
     let args = ManifestsArgs { certificate_secret, ..ManifestsArgs::default() };
     let mut granted = Vec::new();
-    for object in manifests(&args) {
+    for object in manifests(&args).unwrap() {
         let is_role = object["kind"] == "ClusterRole" || object["kind"] == "Role";
         if is_role && object["metadata"]["name"] == "multigres-operator" {
             let namespace = object["metadata"]["namespace"].as_str().map(str::to_owned);

@@ -10,10 +10,8 @@ use multigres_crds::schema::crds;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{
-    Installation, ManifestsArgs, NAME, alerts, dashboards, manifests, rbac, service, service_account_user,
-    values,
-};
+use super::values::{self, DEFAULTS};
+use super::{Installation, ManifestsArgs, NAME, alerts, dashboards, manifests, rbac, webhooks};
 
 const RELEASE: &str = "{{ $.Release.Namespace }}";
 const CHART: &str = "charts/multigres-operator";
@@ -33,21 +31,14 @@ pub struct ChartFile {
 }
 
 /// All generated files.
-pub fn files() -> io::Result<Vec<ChartFile>> {
-    let user = service_account_user(RELEASE);
-    let installation = Installation {
-        namespace: RELEASE,
-        user: &user,
-        client: service(RELEASE),
-        pod: None,
-        watch_namespaces: &[],
-        certificate_secret: None,
-    };
+pub fn files() -> anyhow::Result<Vec<ChartFile>> {
+    let installation =
+        Installation::new(&ManifestsArgs { namespace: RELEASE.to_owned(), ..ManifestsArgs::default() })?;
     let mut files = vec![
-        template("rbac", &rights(&user)?),
+        template("rbac", &rights(&installation)?),
         template("webhooks", &webhooks(&installation)?),
-        ChartFile { path: format!("{CHART}/values.schema.json"), content: values::schema()? },
-        ChartFile { path: format!("{CHART}/README.md"), content: values::readme() },
+        ChartFile { path: format!("{CHART}/values.schema.json"), content: pretty(&values::schema()?) },
+        ChartFile { path: format!("{CHART}/README.md"), content: readme() },
         ChartFile { path: "deploy/install.yaml".to_owned(), content: install()? },
         ChartFile { path: format!("{CHART}/files/alerts.json"), content: pretty(&alerts::rules()?) },
         ChartFile { path: "docs/runbooks.md".to_owned(), content: alerts::runbooks()? },
@@ -64,35 +55,30 @@ pub fn files() -> io::Result<Vec<ChartFile>> {
 }
 
 /// All objects of an installation with default settings, for `kubectl apply`.
-fn install() -> io::Result<String> {
+fn install() -> anyhow::Result<String> {
     let mut objects: Vec<Value> = crds().into_iter().map(|crd| json!(crd)).collect();
-    objects.extend(manifests(&ManifestsArgs::default()));
+    objects.extend(manifests(&ManifestsArgs::default())?);
     Ok(format!("{HEADER}{}", yaml(&objects)?))
 }
 
 /// The permissions, either for all namespaces or for the watched ones.
-fn rights(user: &str) -> io::Result<String> {
-    let everywhere = rbac::objects(RELEASE, user, true, None);
-    let own = rbac::objects(RELEASE, user, false, None);
-    // The first object is the ServiceAccount, and the second the ClusterRole.
-    let (account, rest) = everywhere.split_first().ok_or_else(|| io::Error::other("no ServiceAccount"))?;
-    let account = yaml(&[account])?;
-    let (everywhere_role, rest) = rest.split_first().ok_or_else(|| io::Error::other("no ClusterRole"))?;
-    let watched = rbac::namespaced("{{ . }}", RELEASE, user);
+fn rights(installation: &Installation) -> io::Result<String> {
+    let account = yaml(&[rbac::service_account(installation)])?;
+    let watched = rbac::namespaced(installation, "{{ . }}");
     let rights = [
         "{{- if .Values.serviceAccount.create }}\n".to_owned(),
         account.replacen(&format!("  name: {NAME}\n"), &format!("  name: {ACCOUNT}\n"), 1),
         "  {{- with .Values.serviceAccount.annotations }}\n  annotations: {{ toJson . }}\n  {{- end }}\n---\n{{- end }}\n".to_owned(),
         "{{- if .Values.watchNamespaces }}\n".to_owned(),
-        yaml(&own[1..2])?,
+        yaml(&[rbac::cluster_role(installation, false)])?,
         "{{- else }}\n".to_owned(),
-        yaml(&[everywhere_role])?,
+        yaml(&[rbac::cluster_role(installation, true)])?,
         "{{- end }}\n---\n".to_owned(),
-        with_certificate_secret(&yaml(rest)?),
+        with_certificate_secret(&yaml(&rbac::role_and_bindings(installation))?),
         "{{- range .Values.watchNamespaces }}\n---\n".to_owned(),
         yaml(&watched)?,
         "{{- end }}\n{{- if .Values.rbac.aggregateClusterRoles }}\n---\n".to_owned(),
-        yaml(&rbac::people())?,
+        yaml(&rbac::people(installation))?,
         "{{- end }}\n".to_owned(),
     ];
     Ok(with_chosen_names(&rights.concat()))
@@ -114,12 +100,16 @@ fn with_certificate_secret(rights: &str) -> String {
     rights.replace(&own, &format!("{own}{provided}"))
 }
 
-fn webhooks(installation: &Installation<'_>) -> io::Result<String> {
+fn webhooks(installation: &Installation) -> io::Result<String> {
     const OPT_OUT: &str = "      values:\n      - disabled\n";
     const TIMEOUT: &str = "  timeoutSeconds: 5\n";
     const FAILURE_POLICY: &str = "  failurePolicy: Fail\n";
+    const OWN_LABELS: &str =
+        "    app.kubernetes.io/component: admission\n    app.kubernetes.io/name: multigres-operator\n";
+    let labels = "    {{- include \"multigres-operator.labelsWith\" (list $ (dict \"app.kubernetes.io/component\" \"admission\")) | nindent 4 }}\n";
     let watched = "    {{- include \"multigres-operator.watched\" $ }}\n";
-    Ok(yaml(&installation.webhooks())?
+    Ok(yaml(&webhooks::configurations(installation))?
+        .replace(OWN_LABELS, labels)
         .replace(OPT_OUT, &format!("{OPT_OUT}{watched}"))
         .replace(TIMEOUT, "  timeoutSeconds: {{ $.Values.webhook.timeoutSeconds }}\n")
         .replace(FAILURE_POLICY, "  failurePolicy: {{ $.Values.webhook.failurePolicy }}\n"))
@@ -132,6 +122,24 @@ fn template(name: &str, text: &str) -> ChartFile {
         .replace(&format!(":{NAME}'"), &format!(":{ACCOUNT}'"));
     let content = format!("{HEADER}{text}");
     ChartFile { path: format!("{CHART}/templates/{name}.yaml"), content }
+}
+
+/// The README of the chart, with the default values and their comments.
+fn readme() -> String {
+    format!(
+        "# Helm chart of multigres-operator\n\n\
+         <!-- Generated by make generate; do not edit. -->\n\n\
+         ```sh\n\
+         helm install multigres-operator charts/multigres-operator --namespace multigres-system --create-namespace --wait\n\
+         helm test multigres-operator --namespace multigres-system\n\
+         ```\n\n\
+         `helm test` creates a small cluster as a dry run, to check that the API server reaches the operator.\n\n\
+         Kubernetes 1.30 or later is required. The image is not in a registry yet: [build and push it](../../README.md#install) first.\n\
+         [UPGRADING.md](../../UPGRADING.md) describes upgrades, also from a chart without `crds.create`.\n\n\
+         ## Values\n\n\
+         Helm refuses values that are not in this list or have another type.\n\n\
+         ```yaml\n{DEFAULTS}```\n"
+    )
 }
 
 fn pretty(value: &Value) -> String {

@@ -3,11 +3,12 @@
 use kube::CustomResourceExt;
 use multigres_crds::kind::{ChildKind, Kind};
 use multigres_crds::{GROUP, with_type};
+use multigres_webhooks::wire::configuration;
 use serde_json::{Value, json};
 
 use crate::admission::AUTHORITY;
 
-use super::{NAME, configuration, labels, service_account_user};
+use super::{Installation, without_empty};
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 /// Verbs to keep objects in the desired state. Server-side apply needs `create` and `patch`. Objects that apply
@@ -17,105 +18,90 @@ const KEEP: &[&str] = &["get", "list", "watch", "create", "update", "patch"];
 const KEEP_AND_PRUNE: &[&str] = &["get", "list", "watch", "create", "update", "patch", "delete"];
 const WATCH: &[&str] = &["list", "watch"];
 
-/// ServiceAccount, roles and bindings of the operator, which is `user` for the API server. If `everywhere` is true,
-/// they include the permissions in all namespaces. The operator may read the Secret `certificate` in its own
-/// namespace.
-pub(super) fn objects(
-    namespace: &str,
-    user: &str,
-    everywhere: bool,
-    certificate: Option<&str>,
-) -> Vec<Value> {
-    let subject = subject(namespace, user);
-    let certificates: Vec<&str> = [AUTHORITY].into_iter().chain(certificate).collect();
-    let rules = if everywhere { [namespaced_rules(), cluster_rules()].concat() } else { cluster_rules() };
-    vec![
-        json!({
-            "apiVersion": "v1",
-            "kind": "ServiceAccount",
-            "metadata": { "name": NAME, "namespace": namespace, "labels": labels() },
-        }),
-        json!({
-            "apiVersion": format!("{RBAC}/v1"),
-            "kind": "ClusterRole",
-            "metadata": { "name": NAME, "labels": labels() },
-            "rules": rules,
-        }),
-        json!({
-            "apiVersion": format!("{RBAC}/v1"),
-            "kind": "ClusterRoleBinding",
-            "metadata": { "name": NAME, "labels": labels() },
-            "roleRef": { "apiGroup": RBAC, "kind": "ClusterRole", "name": NAME },
-            "subjects": [subject],
-        }),
-        json!({
-            "apiVersion": format!("{RBAC}/v1"),
-            "kind": "Role",
-            "metadata": { "name": NAME, "namespace": namespace, "labels": labels() },
-            "rules": [
-                // Leader election.
-                rule("coordination.k8s.io", &["leases"], &["get", "create", "update"]),
-                // Certificates of the webhooks.
-                named(rule("", &["secrets"], &["get", "list", "watch", "patch"]), &certificates),
-                rule("", &["secrets"], &["create"]),
-            ],
-        }),
-        json!({
-            "apiVersion": format!("{RBAC}/v1"),
-            "kind": "RoleBinding",
-            "metadata": { "name": NAME, "namespace": namespace, "labels": labels() },
-            "roleRef": { "apiGroup": RBAC, "kind": "Role", "name": NAME },
-            "subjects": [subject],
-        }),
-    ]
+/// The ServiceAccount, and all roles with their bindings.
+pub(super) fn objects(installation: &Installation) -> Vec<Value> {
+    let values = &installation.values;
+    let mut objects = Vec::from_iter(values.service_account.create.then(|| service_account(installation)));
+    objects.push(cluster_role(installation, values.watch_namespaces.is_empty()));
+    objects.extend(role_and_bindings(installation));
+    objects.extend(values.watch_namespaces.iter().flat_map(|watched| namespaced(installation, watched)));
+    if values.rbac.aggregate_cluster_roles {
+        objects.extend(people(installation));
+    }
+    objects
 }
 
-/// The subject of a binding.
-fn subject(namespace: &str, user: &str) -> Value {
-    if user == service_account_user(namespace) {
-        json!({ "kind": "ServiceAccount", "name": NAME, "namespace": namespace })
-    } else {
-        json!({ "apiGroup": RBAC, "kind": "User", "name": user })
-    }
+pub(super) fn service_account(installation: &Installation) -> Value {
+    let mut metadata = installation.metadata(installation.service_account());
+    metadata["annotations"] = json!(installation.values.service_account.annotations);
+    json!({ "apiVersion": "v1", "kind": "ServiceAccount", "metadata": without_empty(metadata) })
+}
+
+/// The ClusterRole of the operator. If `everywhere` is true, it includes the permissions in all namespaces.
+pub(super) fn cluster_role(installation: &Installation, everywhere: bool) -> Value {
+    let rules = if everywhere { [namespaced_rules(), cluster_rules()].concat() } else { cluster_rules() };
+    role("ClusterRole", &json!({ "name": installation.name(), "labels": installation.labels() }), &rules)
+}
+
+/// The binding of the ClusterRole, and the Role in the operator's own namespace with its binding.
+pub(super) fn role_and_bindings(installation: &Installation) -> [Value; 3] {
+    let certificates: Vec<String> =
+        [AUTHORITY.to_owned()].into_iter().chain(installation.certificate_secret()).collect();
+    let rules = [
+        // Leader election.
+        rule("coordination.k8s.io", &["leases"], &["get", "create", "update"]),
+        // Certificates of the webhooks.
+        named(rule("", &["secrets"], &["get", "list", "watch", "patch"]), &certificates),
+        rule("", &["secrets"], &["create"]),
+    ];
+    let own = role("Role", &installation.metadata(installation.name()), &rules);
+    [binding(installation, &cluster_role(installation, false)), own.clone(), binding(installation, &own)]
 }
 
 /// Role and binding of the operator in a namespace with clusters.
-pub(super) fn namespaced(watched: &str, namespace: &str, user: &str) -> Vec<Value> {
-    let name = format!("{NAME}-clusters");
-    vec![
-        json!({
-            "apiVersion": format!("{RBAC}/v1"),
-            "kind": "Role",
-            "metadata": { "name": name, "namespace": watched, "labels": labels() },
-            "rules": namespaced_rules(),
-        }),
-        json!({
-            "apiVersion": format!("{RBAC}/v1"),
-            "kind": "RoleBinding",
-            "metadata": { "name": name, "namespace": watched, "labels": labels() },
-            "roleRef": { "apiGroup": RBAC, "kind": "Role", "name": name },
-            "subjects": [subject(namespace, user)],
-        }),
-    ]
+pub(super) fn namespaced(installation: &Installation, watched: &str) -> [Value; 2] {
+    let mut metadata = installation.metadata(&format!("{}-clusters", installation.name()));
+    metadata["namespace"] = json!(watched);
+    let role = role("Role", &metadata, &namespaced_rules());
+    [role.clone(), binding(installation, &role)]
+}
+
+fn role(kind: &str, metadata: &Value, rules: &[Value]) -> Value {
+    json!({ "apiVersion": format!("{RBAC}/v1"), "kind": kind, "metadata": metadata, "rules": rules })
+}
+
+/// Binds a Role or a ClusterRole to the operator.
+fn binding(installation: &Installation, role: &Value) -> Value {
+    let subject = match &installation.user {
+        Some(user) if *user != installation.service_account_user() => {
+            json!({ "apiGroup": RBAC, "kind": "User", "name": user })
+        }
+        _ => {
+            json!({ "kind": "ServiceAccount", "name": installation.service_account(), "namespace": installation.namespace })
+        }
+    };
+    json!({
+        "apiVersion": format!("{RBAC}/v1"),
+        "kind": if role["kind"] == "Role" { "RoleBinding" } else { "ClusterRoleBinding" },
+        "metadata": role["metadata"],
+        "roleRef": { "apiGroup": RBAC, "kind": role["kind"], "name": role["metadata"]["name"] },
+        "subjects": [subject],
+    })
 }
 
 /// Roles that Kubernetes aggregates into its own ones for people. Viewers can read everything, and editors can write
 /// clusters. Only the operator writes children.
-pub(super) fn people() -> Vec<Value> {
+pub(super) fn people(installation: &Installation) -> Vec<Value> {
     let written = Kind::WRITTEN.map(Kind::plural);
     let kinds: Vec<_> = ChildKind::ALL.map(ChildKind::plural).into_iter().chain(written.clone()).collect();
     let view = rule(GROUP, &kinds, &["get", "list", "watch"]);
     let edit = rule(GROUP, &written, &["create", "update", "patch", "delete", "deletecollection"]);
     [("view", vec![view.clone()]), ("edit", vec![view.clone(), edit.clone()]), ("admin", vec![view, edit])]
-        .map(|(role, rules)| {
-            let mut labels = labels();
-            labels[format!("rbac.authorization.k8s.io/aggregate-to-{role}")] = json!("true");
-            json!({
-                "apiVersion": format!("{RBAC}/v1"),
-                "kind": "ClusterRole",
-                "metadata": { "name": format!("{NAME}-{role}"), "labels": labels },
-                "rules": rules,
-            })
+        .map(|(name, rules)| {
+            let mut labels = installation.labels();
+            labels.insert(format!("{RBAC}/aggregate-to-{name}"), "true".to_owned());
+            let metadata = json!({ "name": format!("{}-{name}", installation.name()), "labels": labels });
+            role("ClusterRole", &metadata, &rules)
         })
         .into()
 }

@@ -8,16 +8,21 @@ use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{Namespace, Service, ServiceAccount};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding, PolicyRule, Role, RoleBinding};
+use multigres_webhooks::wire::configuration;
 use serde::de::DeserializeOwned;
 
 use super::*;
 use crate::server::ServerArgs;
 
+fn manifests(args: &ManifestsArgs) -> Vec<Value> {
+    super::manifests(args).unwrap()
+}
+
 fn args() -> ManifestsArgs {
     ManifestsArgs {
         namespace: "ops".to_owned(),
-        image: "registry.example/operator:v1".to_owned(),
-        replicas: 3,
+        image: Some("registry.example/operator:v1".to_owned()),
+        replicas: Some(3),
         ..ManifestsArgs::default()
     }
 }
@@ -251,6 +256,22 @@ fn the_operator_may_read_a_provided_certificate() {
     let role: Role = find(&objects, "Role");
     let names = role.rules.unwrap().into_iter().find_map(|rule| rule.resource_names).unwrap();
     assert_eq!(names, ["multigres-operator-ca", "webhook-tls"]);
+}
+
+#[test]
+fn options_take_precedence_over_values() {
+    let values = json!({
+        "replicas": 5,
+        "image": { "tag": "other" },
+        "watchNamespaces": ["bank"],
+        "webhook": { "certManager": { "enabled": true } },
+    });
+    let options = ManifestsArgs {
+        watch_namespaces: vec!["shop".to_owned()],
+        certificate_secret: Some("tls".to_owned()),
+        ..args()
+    };
+    assert_eq!(manifests(&ManifestsArgs { values: vec![values], ..options.clone() }), manifests(&options));
 }
 
 #[test]

@@ -1,30 +1,32 @@
-//! The values of the Helm chart: their types, from which the schema is generated, and the chart's README.
+//! The values of the Helm chart. They also configure `multigres-operator manifests`.
+//!
+//! `values.yaml` of the chart has the defaults, and describes each value.
+
+mod schema;
 
 use std::collections::BTreeMap;
 use std::io;
 
+use anyhow::ensure;
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+pub(super) use schema::schema;
 
 /// The default values with their comments.
-const DEFAULTS: &str = include_str!("../../charts/multigres-operator/values.yaml");
+pub(super) const DEFAULTS: &str = include_str!("../../charts/multigres-operator/values.yaml");
 
 type JsonObjects = Vec<Map<String, Value>>;
-type Texts = BTreeMap<String, String>;
+pub(super) type Texts = BTreeMap<String, String>;
 
+/// A group of values. One that was removed by a null is empty.
 macro_rules! section {
     ($name:ident { $($field:ident: $type:ty),* $(,)? }) => {
-        #[derive(Debug, Deserialize, JsonSchema)]
+        #[derive(Debug, Default, Deserialize, JsonSchema)]
         #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-        #[allow(dead_code, reason = "only the types are used")]
-        struct $name { $($field: Option<$type>),* }
-
-        impl Default for $name {
-            fn default() -> Self {
-                Self { $($field: None),* }
-            }
-        }
+        #[schemars(!default)]
+        pub(super) struct $name { $(pub $field: $type),* }
     };
 }
 
@@ -99,28 +101,33 @@ section!(Monitoring {
 section!(PodMonitor { enabled: bool, labels: Texts, interval: String });
 section!(Labeled { enabled: bool, labels: Texts });
 
-#[derive(Debug, Deserialize, JsonSchema)]
-enum PullPolicy {
+#[derive(Debug, Default, PartialEq, Deserialize, Serialize, JsonSchema)]
+pub(super) enum PullPolicy {
     Always,
+    #[default]
     IfNotPresent,
     Never,
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
-enum FailurePolicy {
+#[derive(Debug, Default, Deserialize, Serialize, JsonSchema)]
+pub(super) enum FailurePolicy {
+    #[default]
     Fail,
     Ignore,
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Deserialize, JsonSchema, strum::Display)]
 #[serde(rename_all = "lowercase")]
-enum Format {
+#[strum(serialize_all = "lowercase")]
+pub(super) enum Format {
+    #[default]
     Text,
     Json,
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
-enum IpFamilyChoice {
+#[derive(Debug, Default, Deserialize, Serialize, JsonSchema)]
+pub(super) enum IpFamilyChoice {
+    #[default]
     #[serde(rename = "")]
     Default,
     SingleStack,
@@ -128,92 +135,79 @@ enum IpFamilyChoice {
     RequireDualStack,
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
-enum IpFamily {
+#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+pub(super) enum IpFamily {
     IPv4,
     IPv6,
 }
 
-/// Arguments that other values or the chart itself set.
-const OWN_ARGUMENTS: &str = "^--(authority-lifetime|certificate-lifetime|certificate-secret|cluster-domain|grace|drain|kubeconfig|log-format|\
-     log-level|namespace|ops-address|user|watch-namespace|webhook-address|webhook-name)(=|$)";
-
-/// The level of the log, and then those of single modules.
-const LOG_LEVELS: &str = "^(error|warn|info|debug|trace)(,[a-z0-9_:]+=(off|error|warn|info|debug|trace))*$";
-
-/// An IPv4 address, or an IPv6 address in brackets.
-const LISTEN_ADDRESS: &str = r"^([0-9.]+|\[[0-9a-fA-F:.]+\])$";
-
-/// The schema of the values. Helm refuses values that do not match it.
-pub(super) fn schema() -> io::Result<String> {
-    let generator =
-        schemars::generate::SchemaSettings::draft07().with(|settings| settings.inline_subschemas = true);
-    let mut schema = json!(generator.into_generator().into_root_schema_for::<Values>());
-    let properties = &mut schema["properties"];
-    properties["extraArgs"]["items"] = json!({ "type": "string", "not": { "pattern": OWN_ARGUMENTS } });
-    properties["log"]["properties"]["level"]["pattern"] = json!(LOG_LEVELS);
-    properties["listenAddress"]["pattern"] = json!(LISTEN_ADDRESS);
-    properties["replicas"]["minimum"] = json!(1);
-    for port in [&["webhook", "port"][..], &["ops", "port"]] {
-        properties[port[0]]["properties"][port[1]]["minimum"] = json!(1);
-    }
-    let timeout = &mut properties["webhook"]["properties"]["timeoutSeconds"];
-    timeout["minimum"] = json!(1);
-    timeout["maximum"] = json!(30);
-    let defaults: Value = serde_saphyr::from_str(DEFAULTS).map_err(io::Error::other)?;
-    require(&mut schema, &defaults);
-    serde_json::to_string_pretty(&schema).map(|text| text + "\n").map_err(io::Error::other)
-}
-
-/// Marks the values that the templates need as required. Helm removes a value that is set to null, and the error
-/// message should name it. Lists and free-form objects may be removed.
-fn require(schema: &mut Value, defaults: &Value) {
-    let mut required = Vec::new();
-    for (name, default) in defaults.as_object().into_iter().flatten() {
-        let field = &mut schema["properties"][name];
-        if field.get("properties").is_some() {
-            require(field, default);
-        } else if default.is_array() || default.is_object() {
-            continue;
+impl Values {
+    /// Merges values into the defaults, like Helm: later ones take precedence, and null removes a value.
+    ///
+    /// # Errors
+    /// If the result does not match the schema. The message names each wrong value.
+    pub(super) fn merged(overrides: &[Value]) -> anyhow::Result<Self> {
+        let mut values = defaults()?;
+        for changes in overrides.iter().filter(|changes| !changes.is_null()) {
+            json_patch::merge(&mut values, changes);
         }
-        required.push(json!(name));
+        let validator = jsonschema::validator_for(&schema()?)?;
+        let describe =
+            |error: jsonschema::ValidationError| format!("- at '{}': {error}", error.instance_path());
+        let problems: Vec<String> = validator.iter_errors(&values).map(describe).collect();
+        ensure!(
+            problems.is_empty(),
+            "the values are invalid; values.yaml of the chart describes them:\n{}",
+            problems.join("\n")
+        );
+        Ok(serde_json::from_value(values)?)
     }
-    schema["required"] = Value::Array(required);
 }
 
-/// The README of the chart, with the default values and their comments.
-pub(super) fn readme() -> String {
-    format!(
-        "# Helm chart of multigres-operator\n\n\
-         <!-- Generated by make generate; do not edit. -->\n\n\
-         ```sh\n\
-         helm install multigres-operator charts/multigres-operator --namespace multigres-system --create-namespace --wait\n\
-         helm test multigres-operator --namespace multigres-system\n\
-         ```\n\n\
-         `helm test` creates a small cluster as a dry run, to check that the API server reaches the operator.\n\n\
-         Kubernetes 1.30 or later is required. The image is not in a registry yet: [build and push it](../../README.md#install) first.\n\
-         [UPGRADING.md](../../UPGRADING.md) describes upgrades, also from a chart without `crds.create`.\n\n\
-         ## Values\n\n\
-         Helm refuses values that are not in this list or have another type.\n\n\
-         ```yaml\n{DEFAULTS}```\n"
-    )
+impl Image {
+    /// The reference of the image. A digest takes precedence over the tag.
+    pub(super) fn reference(&self) -> String {
+        let Self { registry, repository, tag, digest, .. } = self;
+        let name = if registry.is_empty() { repository.clone() } else { format!("{registry}/{repository}") };
+        if digest.is_empty() {
+            format!("{name}:{}", or(tag, env!("CARGO_PKG_VERSION")))
+        } else {
+            format!("{name}@{digest}")
+        }
+    }
+}
+
+/// A value, or the default if it is empty.
+pub(super) fn or<'a>(value: &'a str, default: &'a str) -> &'a str {
+    if value.is_empty() { default } else { value }
+}
+
+fn defaults() -> io::Result<Value> {
+    crate::yaml::read(DEFAULTS)
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
-    fn the_schema_and_the_defaults_have_the_same_values() {
-        let values: Value = serde_saphyr::from_str(DEFAULTS).unwrap();
-        serde_json::from_value::<Values>(values.clone()).unwrap();
-        let schema: Value = serde_json::from_str(&schema().unwrap()).unwrap();
-        let mut known: Vec<&String> = schema["properties"].as_object().unwrap().keys().collect();
-        // Helm's own value.
-        known.retain(|name| *name != "global");
-        let mut given: Vec<&String> = values.as_object().unwrap().keys().collect();
-        known.sort();
-        given.sort();
-        assert_eq!(known, given);
+    fn later_values_take_precedence_and_null_removes_one() {
+        let first = json!({ "replicas": 3, "podLabels": { "a": "1", "b": "1" }, "podSecurityContext": null });
+        let values = Values::merged(&[first, Value::Null, json!({ "podLabels": { "b": "2" } })]).unwrap();
+        assert_eq!(values.replicas, 3);
+        assert_eq!(json!(values.pod_labels), json!({ "a": "1", "b": "2" }));
+        assert!(values.pod_security_context.is_empty());
+        assert!(!values.container_security_context.is_empty());
+    }
+
+    #[test]
+    fn all_invalid_values_are_named() {
+        let wrong = json!({ "replicas": 0, "image": { "tag": 1 }, "logs": {}, "ops": null });
+        let message = Values::merged(&[wrong]).unwrap_err().to_string();
+        for name in ["'/replicas'", "'/image/tag'", "'logs'", "\"ops\""] {
+            assert!(message.contains(name), "{name}: {message}");
+        }
     }
 }

@@ -2,98 +2,165 @@
 
 use serde_json::{Value, json};
 
-use super::{NAME, SERVICE_PORT, labels};
+use super::values::{PullPolicy, Texts, Values};
+use super::{Installation, NAME, SERVICE_PORT, selector, without_empty};
 
-const WEBHOOK_PORT: u16 = 9443;
-/// Port of the metrics and of the readiness.
+/// Default port of the metrics and of the readiness.
 pub const OPS_PORT: u16 = 8080;
 
-/// Settings of the pods.
-pub(super) struct OperatorPod<'a> {
-    pub(super) image: &'a str,
-    pub(super) replicas: i32,
-    pub(super) arguments: Vec<String>,
+/// Service and Deployment, and the disruption budget and the NetworkPolicy if they are enabled.
+pub(super) fn objects(installation: &Installation) -> Vec<Value> {
+    let values = &installation.values;
+    let mut objects = vec![service(installation), deployment(installation)];
+    objects.extend(values.pod_disruption_budget.enabled.then(|| disruption_budget(installation)));
+    objects.extend(values.network_policy.enabled.then(|| network_policy(installation)));
+    objects
 }
 
-/// Service, Deployment and disruption budget.
-pub(super) fn objects(namespace: &str, pod: &OperatorPod<'_>) -> Vec<Value> {
-    let metadata = json!({ "name": NAME, "namespace": namespace, "labels": labels() });
-    vec![
-        json!({
-            "apiVersion": "v1",
-            "kind": "Service",
-            "metadata": metadata,
-            "spec": {
-                "selector": labels(),
-                "ports": [{ "name": "webhooks", "port": SERVICE_PORT, "targetPort": "webhooks", "protocol": "TCP" }],
-            },
-        }),
-        json!({
-            "apiVersion": "apps/v1",
-            "kind": "Deployment",
-            "metadata": metadata,
-            "spec": {
-                "replicas": pod.replicas,
-                "selector": { "matchLabels": labels() },
-                "template": { "metadata": { "labels": labels() }, "spec": pod_spec(pod) },
-            },
-        }),
-        // Without a running replica, clusters cannot be changed.
-        json!({
-            "apiVersion": "policy/v1",
-            "kind": "PodDisruptionBudget",
-            "metadata": metadata,
-            "spec": {
-                "maxUnavailable": 1,
-                // A broken replica must not prevent a node from being drained.
-                "unhealthyPodEvictionPolicy": "AlwaysAllow",
-                "selector": { "matchLabels": labels() },
-            },
-        }),
-    ]
+fn service(installation: &Installation) -> Value {
+    let service = &installation.values.service;
+    let spec = without_empty(json!({
+        "selector": selector(),
+        "ipFamilyPolicy": service.ip_family_policy,
+        "ipFamilies": service.ip_families,
+        "ports": [{ "name": "webhooks", "port": SERVICE_PORT, "targetPort": "webhooks", "protocol": "TCP" }],
+    }));
+    json!({ "apiVersion": "v1", "kind": "Service", "metadata": installation.metadata(NAME), "spec": spec })
 }
 
-fn pod_spec(pod: &OperatorPod<'_>) -> Value {
+fn deployment(installation: &Installation) -> Value {
+    let values = &installation.values;
+    let labels: Texts = values.pod_labels.clone().into_iter().chain(selector()).collect();
+    let metadata = without_empty(json!({ "labels": labels, "annotations": values.pod_annotations }));
     json!({
-        "serviceAccountName": NAME,
-        // Longer than draining and finishing take together.
-        "terminationGracePeriodSeconds": 30,
-        "securityContext": {
-            "runAsNonRoot": true,
-            "runAsUser": 65532,
-            "runAsGroup": 65532,
-            "seccompProfile": { "type": "RuntimeDefault" },
-        },
-        "topologySpreadConstraints": [{
-            "maxSkew": 1,
-            "topologyKey": "kubernetes.io/hostname",
-            "whenUnsatisfiable": "ScheduleAnyway",
-            "labelSelector": { "matchLabels": labels() },
-        }],
-        "containers": [container(pod)],
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": installation.metadata(installation.name()),
+        "spec": without_empty(json!({
+            "replicas": values.replicas,
+            "strategy": values.update_strategy,
+            "selector": { "matchLabels": selector() },
+            "template": { "metadata": metadata, "spec": pod_spec(installation) },
+        })),
     })
 }
 
-fn container(pod: &OperatorPod<'_>) -> Value {
+/// Without a running replica, clusters cannot be changed.
+fn disruption_budget(installation: &Installation) -> Value {
     json!({
+        "apiVersion": "policy/v1",
+        "kind": "PodDisruptionBudget",
+        "metadata": installation.metadata(installation.name()),
+        "spec": {
+            "maxUnavailable": 1,
+            // A broken replica must not prevent a node from being drained.
+            "unhealthyPodEvictionPolicy": "AlwaysAllow",
+            "selector": { "matchLabels": selector() },
+        },
+    })
+}
+
+fn network_policy(installation: &Installation) -> Value {
+    let ports = |name: &str| json!([{ "port": name, "protocol": "TCP" }]);
+    let metrics_clients = &installation.values.network_policy.metrics_clients;
+    json!({
+        "apiVersion": "networking.k8s.io/v1",
+        "kind": "NetworkPolicy",
+        "metadata": installation.metadata(installation.name()),
+        "spec": {
+            "podSelector": { "matchLabels": selector() },
+            "policyTypes": ["Ingress"],
+            "ingress": [
+                // API servers connect from addresses that no selector covers.
+                { "ports": ports("webhooks") },
+                without_empty(json!({ "ports": ports("ops"), "from": metrics_clients })),
+            ],
+        },
+    })
+}
+
+fn pod_spec(installation: &Installation) -> Value {
+    let values = &installation.values;
+    without_empty(json!({
+        "serviceAccountName": installation.service_account(),
+        // Longer than draining and finishing take together.
+        "terminationGracePeriodSeconds": 30,
+        "hostNetwork": values.host_network,
+        "dnsPolicy": dns_policy(values),
+        "priorityClassName": values.priority_class_name,
+        "securityContext": values.pod_security_context,
+        "imagePullSecrets": values.image_pull_secrets,
+        "topologySpreadConstraints": spread_constraints(values),
+        "nodeSelector": values.node_selector,
+        "tolerations": values.tolerations,
+        "affinity": values.affinity,
+        "containers": [container(installation)],
+    }))
+}
+
+/// None for the default of Kubernetes. The operator needs the names of Services, also in the network of its node.
+fn dns_policy(values: &Values) -> Option<&str> {
+    match values.dns_policy.as_str() {
+        "ClusterFirst" => values.host_network.then_some("ClusterFirstWithHostNet"),
+        other => Some(other),
+    }
+}
+
+/// By default, the pods are spread over nodes if possible.
+fn spread_constraints(values: &Values) -> Value {
+    if !values.topology_spread_constraints.is_empty() {
+        return json!(values.topology_spread_constraints);
+    }
+    json!([{
+        "maxSkew": 1,
+        "topologyKey": "kubernetes.io/hostname",
+        "whenUnsatisfiable": "ScheduleAnyway",
+        "labelSelector": { "matchLabels": selector() },
+    }])
+}
+
+fn container(installation: &Installation) -> Value {
+    let values = &installation.values;
+    let mut env = vec![json!({ "name": "POD_NAMESPACE", "valueFrom": field("metadata.namespace") })];
+    env.extend(values.extra_env.iter().map(|variable| json!(variable)));
+    without_empty(json!({
         "name": "operator",
-        "image": pod.image,
-        "args": pod.arguments,
-        "env": [{ "name": "POD_NAMESPACE", "valueFrom": field("metadata.namespace") }],
+        "image": installation.image,
+        "imagePullPolicy": Some(&values.image.pull_policy).filter(|policy| **policy != PullPolicy::IfNotPresent),
+        "args": arguments(installation),
+        "env": env,
         "ports": [
-            { "name": "webhooks", "containerPort": WEBHOOK_PORT, "protocol": "TCP" },
-            { "name": "ops", "containerPort": OPS_PORT, "protocol": "TCP" },
+            { "name": "webhooks", "containerPort": values.webhook.port, "protocol": "TCP" },
+            { "name": "ops", "containerPort": values.ops.port, "protocol": "TCP" },
         ],
         "livenessProbe": { "httpGet": { "path": "/livez", "port": "ops" } },
         // A short interval, so that a starting or stopping replica is detected at once.
         "readinessProbe": { "httpGet": { "path": "/readyz", "port": "ops" }, "periodSeconds": 2 },
-        "resources": { "requests": { "cpu": "100m", "memory": "128Mi" }, "limits": { "memory": "512Mi" } },
-        "securityContext": {
-            "allowPrivilegeEscalation": false,
-            "readOnlyRootFilesystem": true,
-            "capabilities": { "drop": ["ALL"] },
-        },
-    })
+        "resources": values.resources,
+        "securityContext": values.container_security_context,
+    }))
+}
+
+/// Arguments of the operator, without those that have their default.
+fn arguments(installation: &Installation) -> Vec<String> {
+    let values = &installation.values;
+    let address = |port: u16| format!("{}:{port}", values.listen_address);
+    let with_defaults = [
+        ("log-level", values.log.level.clone(), "info"),
+        ("log-format", values.log.format.to_string(), "text"),
+        ("webhook-address", address(values.webhook.port), "[::]:9443"),
+        ("ops-address", address(values.ops.port), "[::]:8080"),
+        ("cluster-domain", values.cluster_domain.clone(), "cluster.local"),
+    ];
+    let changed = with_defaults.into_iter().filter(|(_, value, default)| value != default);
+    let user = (!values.service_account.name.is_empty()).then(|| installation.service_account_user());
+    let options = changed
+        .map(|(name, value, _)| (name, value))
+        .chain(user.map(|user| ("user", user)))
+        .chain(values.watch_namespaces.iter().map(|namespace| ("watch-namespace", namespace.clone())))
+        .chain(installation.certificate_secret().map(|secret| ("certificate-secret", secret)))
+        .map(|(name, value)| format!("--{name}={value}"));
+    ["run".to_owned()].into_iter().chain(options).chain(values.extra_args.iter().cloned()).collect()
 }
 
 /// The API version is the default, but it must be explicit. Otherwise, other appliers would get a conflict about it.

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use multigres_operator::install::manifests;
 use serde_json::{Value, json};
 
-use super::{CHART, by_name, read, render};
+use super::{CHART, assert_same_objects, by_name, read, render, with_values};
 
 #[test]
 #[allow(clippy::too_many_lines, reason = "a table")]
-fn every_value_of_the_chart_has_an_effect() {
+fn every_value_has_the_same_effect_in_the_chart_and_the_manifests_command() {
     let deployment = "Deployment/ops/multigres-operator";
     let pod = |pointer: &str| (deployment, format!("/spec/template/spec{pointer}"));
     let container = |pointer: &str| pod(&format!("/containers/0{pointer}"));
@@ -277,13 +278,35 @@ fn every_value_of_the_chart_has_an_effect() {
     let mut unused = pointers(&schema, "");
     // Helm's own value.
     unused.remove("/global");
+    let mut all = json!({});
     for (values, (object, pointer), expected) in &cases {
         unused.retain(|value| values.pointer(value).is_none());
         let rendered = by_name(render(values).unwrap_or_else(|error| panic!("{values}: {error}")));
         let found = rendered.get(*object).and_then(|object| object.pointer(pointer)).unwrap_or(&Value::Null);
         assert_eq!(found, expected, "{values}: {object} {pointer}");
+        assert_same_objects(&rendered, &with_values(values));
+        json_patch::merge(&mut all, values);
     }
+    assert_same_objects(&by_name(render(&all).unwrap()), &with_values(&all));
     assert!(unused.is_empty(), "no case of this test sets {unused:?}");
+}
+
+/// Flux and kustomize refuse YAML with a duplicate key, and so does `render`.
+#[test]
+fn a_label_that_several_values_set_appears_once() {
+    let labels =
+        |value: &str| json!({ "app.kubernetes.io/name": value, "app.kubernetes.io/component": value });
+    let own = json!({ "enabled": true, "labels": labels("own") });
+    let values = json!({
+        "commonLabels": labels("common"),
+        "podLabels": labels("own"),
+        "monitoring": { "podMonitor": own, "clusterPodMonitor": own, "prometheusRule": own, "dashboard": own },
+    });
+    let rendered = by_name(render(&values).unwrap());
+    let of_monitor = &rendered["PodMonitor/ops/multigres-operator"]["metadata"]["labels"];
+    assert_eq!(of_monitor["app.kubernetes.io/name"], "multigres-operator");
+    assert_eq!(of_monitor["app.kubernetes.io/component"], "own");
+    assert_same_objects(&rendered, &with_values(&values));
 }
 
 /// Pointers to all values that a schema describes.
@@ -315,6 +338,8 @@ fn errors_about_invalid_values_name_them() {
         let error = render(&values).unwrap_err();
         assert!(error.contains("values don't meet the specifications"), "{values}: {error}");
         assert!(error.contains(expected), "{values}: {error}");
+        let error = manifests(&with_values(&values)).unwrap_err().to_string();
+        assert!(error.contains(expected), "{values}: {error}");
     }
 }
 
@@ -330,7 +355,9 @@ fn errors_about_missing_values_name_them() {
         }
     }
     for (name, values) in removed {
-        if let Err(error) = render(&values) {
+        let rendered = render(&values);
+        assert_eq!(manifests(&with_values(&values)).is_ok(), rendered.is_ok(), "{values}");
+        if let Err(error) = rendered {
             assert!(error.contains("values don't meet the specifications"), "{values}: {error}");
             assert!(error.contains(name), "{values}: {error}");
         }

@@ -4,14 +4,20 @@
 {{- end }}
 
 {{- define "multigres-operator.labels" -}}
-app.kubernetes.io/name: multigres-operator
-app.kubernetes.io/instance: {{ .Release.Name }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name (.Chart.Version | replace "+" "_") }}
-{{- with .Values.commonLabels }}
-{{ toYaml . }}
+{{ include "multigres-operator.labelsWith" (list . dict) }}
 {{- end }}
+
+{{/* Labels of an object, for a list of the root context and further labels. Of two with the same key, the first is used. */}}
+{{- define "multigres-operator.labelsWith" -}}
+{{- $root := first . -}}
+{{- $name := dict "app.kubernetes.io/name" "multigres-operator" -}}
+{{- $ofHelm := dict
+  "app.kubernetes.io/instance" $root.Release.Name
+  "app.kubernetes.io/version" $root.Chart.AppVersion
+  "app.kubernetes.io/managed-by" $root.Release.Service
+  "helm.sh/chart" (printf "%s-%s" $root.Chart.Name ($root.Chart.Version | replace "+" "_"))
+-}}
+{{ merge $name (last . | default dict) ($root.Values.commonLabels | default dict) $ofHelm | toYaml }}
 {{- end }}
 
 {{- define "multigres-operator.image" -}}

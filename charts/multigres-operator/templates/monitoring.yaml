@@ -5,10 +5,7 @@ metadata:
   name: {{ include "multigres-operator.fullname" . }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "multigres-operator.labels" . | nindent 4 }}
-    {{- with .Values.monitoring.prometheusRule.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "multigres-operator.labelsWith" (list . .Values.monitoring.prometheusRule.labels) | nindent 4 }}
 spec:
   {{- .Files.Get "files/alerts.json" | replace "multigres-system" .Release.Namespace | nindent 2 }}
 {{- end }}
@@ -21,10 +18,7 @@ metadata:
   name: {{ include "multigres-operator.fullname" $ }}-dashboard-{{ base $path | trimSuffix ".json" }}
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "multigres-operator.labels" $ | nindent 4 }}
-    {{- with $.Values.monitoring.dashboard.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "multigres-operator.labelsWith" (list $ $.Values.monitoring.dashboard.labels) | nindent 4 }}
 data:
   {{ base $path }}: {{ $.Files.Get $path | toJson }}
 {{- end }}
@@ -38,10 +32,7 @@ metadata:
   name: {{ include "multigres-operator.fullname" $ }}-clusters
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "multigres-operator.labels" $ | nindent 4 }}
-    {{- with .labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "multigres-operator.labelsWith" (list $ .labels) | nindent 4 }}
 spec:
   namespaceSelector:
     {{- with $.Values.watchNamespaces }}

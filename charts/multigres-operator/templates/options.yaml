@@ -33,10 +33,7 @@ metadata:
   name: {{ include "multigres-operator.fullname" . }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "multigres-operator.labels" . | nindent 4 }}
-    {{- with .Values.monitoring.podMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "multigres-operator.labelsWith" (list . .Values.monitoring.podMonitor.labels) | nindent 4 }}
 spec:
   selector:
     matchLabels:

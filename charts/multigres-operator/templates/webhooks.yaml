@@ -3,8 +3,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
   labels:
-    app.kubernetes.io/component: admission
-    {{- include "multigres-operator.labels" $ | nindent 4 }}
+    {{- include "multigres-operator.labelsWith" (list $ (dict "app.kubernetes.io/component" "admission")) | nindent 4 }}
   name: multigres-operator
 webhooks:
 - admissionReviewVersions:
@@ -130,8 +129,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
   labels:
-    app.kubernetes.io/component: admission
-    {{- include "multigres-operator.labels" $ | nindent 4 }}
+    {{- include "multigres-operator.labelsWith" (list $ (dict "app.kubernetes.io/component" "admission")) | nindent 4 }}
   name: multigres-operator
 webhooks:
 - admissionReviewVersions:

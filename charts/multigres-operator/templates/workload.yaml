@@ -38,10 +38,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- with .Values.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
-        app.kubernetes.io/name: multigres-operator
+        {{- merge (dict "app.kubernetes.io/name" "multigres-operator") (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{ toJson . }}
       {{- end }}
