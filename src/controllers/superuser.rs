@@ -19,6 +19,7 @@ use crate::api_error;
 use crate::apply::{ApplyError, OwnerReference, patch_params, post_params};
 use crate::build::{Build, Manifest, Ownership, secrets};
 use crate::events::EventReason;
+use crate::observe::Observed;
 use crate::reason::Reason;
 use crate::status::Trouble;
 
@@ -33,12 +34,10 @@ pub async fn ensure(shard: &MultiShard, cx: &Context, owner: &OwnerReference) ->
     if digest.is_some() && cx.passwords.right_state(&owner.uid) == digest {
         return Prepared::default();
     }
-    let has_data = has_volumes(shard, cx);
+    let has_data = !claims(shard, cx).is_empty();
     let PasswordReview { verdict, refusal, secret } = match review_password(shard, cx, has_data).await {
         Ok(review) => review,
-        // If volumes exist, their pods already had the Secret. Otherwise, starting pods now would create volumes
-        // without a known password, and the password would later seem to be lost.
-        Err(trouble) => return Prepared { troubles: vec![trouble], may_start: has_data, may_replace: false },
+        Err(trouble) => return without_password(shard, cx, trouble),
     };
     let is_right = matches!(
         &verdict,
@@ -109,7 +108,7 @@ async fn execute_verdict(
                 publish_restored(shard, cx).await;
                 remember_and_publish(shard, cx, owner, &password).await
             }
-            Err(trouble) => Prepared { troubles: vec![trouble], may_start: true, may_replace: false },
+            Err(trouble) => without_password(shard, cx, trouble),
         },
         PasswordVerdict::Changed(former) => {
             let mut troubles = vec![refusal.unwrap_or_else(|| password_changed(shard))];
@@ -118,21 +117,41 @@ async fn execute_verdict(
             }
             Prepared { troubles, may_start: true, may_replace: false }
         }
-        PasswordVerdict::Missing => password_missing(format!(
-            "Secret {} does not exist, and no other Secret has the password that the data was initialized with. Restore the \
-             Secret: PostgreSQL accepts no other password. Running pods keep running, and none is replaced until then.",
-            reference.name
-        )),
-        PasswordVerdict::Unreadable => password_missing(format!(
-            "Secret {} has no readable key {}. Restore the key.",
-            reference.name, reference.key
-        )),
+        PasswordVerdict::Missing => without_password(shard, cx, password_missing(shard, cx)),
+        PasswordVerdict::Unreadable => {
+            let message =
+                format!("Secret {} has no readable key {}. Restore the key.", reference.name, reference.key);
+            without_password(shard, cx, Trouble::lasting(Reason::PasswordMissing, message))
+        }
     }
 }
 
-fn password_missing(message: String) -> Prepared {
-    let trouble = Trouble::lasting(Reason::PasswordMissing, message);
-    Prepared { troubles: vec![trouble], may_start: true, may_replace: false }
+/// Lets a shard continue while its password is unknown, but not start. Its new volumes would look like data whose
+/// password is lost, even after the volumes of an earlier database are gone.
+fn without_password(shard: &MultiShard, cx: &Context, trouble: Trouble) -> Prepared {
+    Prepared { troubles: vec![trouble], may_start: has_started(shard, cx), may_replace: false }
+}
+
+/// True if a shard has a StatefulSet, or its database has pods whose StatefulSet is being recreated.
+fn has_started(shard: &MultiShard, cx: &Context) -> bool {
+    let controlled = cx.objects.controlled_by(shard.uid_str());
+    controlled.iter().any(|(key, _)| key.kind == "StatefulSet")
+        || of_database(shard, cx, "Pod").iter().any(|pod| pod.owner.is_none() && !pod.deleting)
+}
+
+/// Explains why a database with volumes gets no new password.
+fn password_missing(shard: &MultiShard, cx: &Context) -> Trouble {
+    let claims = claims(shard, cx);
+    if !claims.is_empty() && claims.iter().all(|claim| claim.deleting) {
+        let message = "The volume claims of an earlier database with this name are being deleted. The database starts afterwards.";
+        return Trouble::passing(Reason::AwaitingDeletion, message.to_owned());
+    }
+    let message = format!(
+        "Secret {} does not exist, and no other Secret has the password that the data was initialized with. Restore the \
+         Secret: PostgreSQL accepts no other password. Running pods keep running, and none is replaced until then.",
+        shard.spec.password.secret_key_ref.name
+    );
+    Trouble::lasting(Reason::PasswordMissing, message)
 }
 
 /// Reports a changed password that PostgreSQL does not have yet. Without a primary, only a person can solve this.
@@ -290,25 +309,29 @@ fn has_database_labels(secret: &Secret, shard: &MultiShard) -> bool {
         && label(labels::DATABASE) == Some(&shard.spec.database)
 }
 
-/// True if the database has a volume. Backups count too, because restored data keeps its password.
-fn has_volumes(shard: &MultiShard, cx: &Context) -> bool {
-    let namespace = shard.namespace_str();
-    let volumes = cx.objects.of_cluster(namespace, &shard.spec.cluster, |key, object| {
-        key.kind == "PersistentVolumeClaim" && object.has_label(labels::DATABASE, &shard.spec.database)
+/// The volume claims of the database. Those of backups count too, because restored data keeps its password.
+fn claims(shard: &MultiShard, cx: &Context) -> Vec<Observed> {
+    of_database(shard, cx, "PersistentVolumeClaim")
+}
+
+/// The cached objects of a kind that have the labels of a shard's database.
+fn of_database(shard: &MultiShard, cx: &Context, kind: &str) -> Vec<Observed> {
+    let found = cx.objects.of_cluster(shard.namespace_str(), &shard.spec.cluster, |key, object| {
+        key.kind == kind && object.has_label(labels::DATABASE, &shard.spec.database)
     });
-    !volumes.is_empty()
+    found.into_iter().map(|(_, object)| object).collect()
 }
 
 /// True if a claim exists whose name belongs to one of the database's shards. It may have lost its labels, by an
 /// edit or a restore.
 async fn has_unlabeled_volumes(shard: &MultiShard, cx: &Context) -> Result<bool, Trouble> {
     let namespace = shard.namespace_str();
-    let of_database = |other: &&MultiShard| {
+    let is_of_database = |other: &&MultiShard| {
         other.namespace_str() == namespace
             && (&other.spec.cluster, &other.spec.database) == (&shard.spec.cluster, &shard.spec.database)
     };
     let state = cx.stores.shards.state();
-    let others = state.iter().map(AsRef::as_ref).filter(of_database);
+    let others = state.iter().map(AsRef::as_ref).filter(is_of_database);
     let manifests: Vec<Manifest> =
         others.chain([shard]).flat_map(|shard| shard.build(&cx.environment)).collect();
     let api: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), namespace);

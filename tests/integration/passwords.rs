@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::installation::{Installation, Namespace};
+use crate::installation::{Installation, Namespace, eventually};
 use crate::samples::{SMALL, condition, converged, small};
 
 const PASSWORD: &str = "small-app-password";
@@ -141,6 +141,38 @@ async fn the_owner_of_the_password_follows_the_retention_policy() {
         namespace.apply(&policy(deleted)).await.unwrap();
         namespace.until("secret", PASSWORD, deleted, |secret| owners(secret) == expected).await;
     }
+}
+
+/// The garbage collector deletes the password before the volumes.
+#[tokio::test]
+async fn a_recreated_database_waits_until_its_old_volumes_are_gone() {
+    let namespace = Installation::shared().await.namespace("password-recreated").await;
+    let manifest = format!("{SMALL}  persistentVolumeClaimRetentionPolicy: {{whenDeleted: Delete}}\n");
+    namespace.apply(&manifest).await.unwrap();
+    converged(&namespace, "small").await;
+    let claim = namespace
+        .must(&["get", "pvc", "-l", "multigres.com/pool", "-o", "jsonpath={.items[0].metadata.name}"])
+        .await;
+    let set_finalizers = async |finalizers: &[&str]| {
+        let patch = json!({ "metadata": { "finalizers": finalizers } }).to_string();
+        namespace.must(&["patch", "pvc", &claim, "--type=merge", "-p", &patch]).await;
+    };
+    set_finalizers(&["example.com/slow"]).await;
+    namespace.until("pvc", &claim, "owned", |claim| claim["metadata"]["ownerReferences"].is_array()).await;
+    namespace.must(&["delete", "multigrescluster", "small"]).await;
+    let secrets_are_gone = || async {
+        (data(&namespace, PASSWORD).await.is_none() && data(&namespace, CONNECTION).await.is_none())
+            .then_some(())
+    };
+    eventually("the Secrets are gone", secrets_are_gone).await.unwrap();
+
+    namespace.apply(&manifest).await.unwrap();
+    let waits = |shard: &Value| shard["status"].to_string().contains("claims of an earlier database");
+    namespace.until("multishard", SHARD, "waits for the old volumes", waits).await;
+    assert_eq!(namespace.get("statefulset", SET).await, None);
+    set_finalizers(&[]).await;
+    converged(&namespace, "small").await;
+    assert!(data(&namespace, PASSWORD).await.is_some());
 }
 
 /// An object that cannot be repaired does not prevent the repair of others.
