@@ -32,6 +32,8 @@ async fn edits_of_deployments_are_reverted() {
             r#"{"spec":{"template":{"metadata":{"annotations":{"kubectl.kubernetes.io/restartedAt":"now"}}}}}"#,
         ),
         ("merge", r#"{"spec":{"template":{"metadata":{"labels":{"extra":"label"}}}}}"#),
+        ("merge", r#"{"spec":{"template":{"spec":{"serviceAccountName":"default"}}}}"#),
+        ("merge", r#"{"spec":{"template":{"spec":{"serviceAccount":"default"}}}}"#),
         ("json", r#"[{"op":"remove","path":"/spec/template/spec/containers/0/readinessProbe"}]"#),
         ("json", r#"[{"op":"replace","path":"/spec/template/spec/containers/0/image","value":"other:v1"}]"#),
         ("json", r#"[{"op":"replace","path":"/spec/template/spec/containers/0/name","value":"renamed"}]"#),
@@ -289,6 +291,7 @@ async fn fields_removed_from_a_cluster_are_removed_from_its_objects() {
     for (at, with, without, (kind, name)) in [
         (cell, r#"{"podLabels":{"extra":"label"}}"#, "{}", gateway),
         (cell, r#"{"podAnnotations":{"a":"1"}}"#, "{}", gateway),
+        (cell, r#"{"serviceAccountName":"default"}"#, "{}", gateway),
         (
             cell,
             r#"{"multiGateway":{"resources":{"requests":{"cpu":"1"},"limits":{"cpu":"3"}}}}"#,
@@ -303,6 +306,7 @@ async fn fields_removed_from_a_cluster_are_removed_from_its_objects() {
             service,
         ),
         (pool, r#"{"replicas":2,"podLabels":{"extra":"label"}}"#, r#"{"replicas":2}"#, instance),
+        (pool, r#"{"replicas":2,"serviceAccountName":"default"}"#, r#"{"replicas":2}"#, instance),
     ] {
         let set = async |value: &str| {
             let patch = format!(r#"[{{"op":"add","path":"{at}","value":{value}}}]"#);
