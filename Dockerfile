@@ -6,7 +6,7 @@ ARG BASE=gcr.io/distroless/cc-debian12:nonroot
 
 FROM ${BUILDER} AS builder
 ARG COMMIT=""
-# `dist` takes longer to build than `release`, but answers reviews a quarter faster.
+# `dist` takes longer to build than `release`, but its binary is smaller by a third.
 ARG PROFILE=release
 ENV MULTIGRES_OPERATOR_COMMIT=${COMMIT}
 WORKDIR /src
