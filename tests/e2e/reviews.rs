@@ -9,6 +9,7 @@ use kube::api::{Api, PostParams};
 use kube::core::DynamicObject;
 use kube::discovery::ApiResource;
 use multigres_crds::v1alpha1::MultigresCluster;
+use multigres_operator::api_error;
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
@@ -89,7 +90,7 @@ async fn ask(clusters: Api<DynamicObject>, cluster: DynamicObject, seen: Arc<Mut
     loop {
         match clusters.create(&dry_run, &cluster).await {
             Ok(_) => lock(&seen).admitted += 1,
-            Err(error) => lock(&seen).failed.push((Instant::now(), error.to_string())),
+            Err(error) => lock(&seen).failed.push((Instant::now(), api_error::message(&error))),
         }
         sleep(PAUSE).await;
     }
