@@ -161,7 +161,7 @@ fn assert_same_objects(rendered: &BTreeMap<String, Value>, arguments: &Manifests
     rendered.values_mut().for_each(without_labels_of_helm);
     // The chart does not contain the namespace, because Helm creates it.
     let printed = by_name(manifests(arguments).unwrap().split_off(1));
-    assert_eq!(Vec::from_iter(rendered.keys()), Vec::from_iter(printed.keys()), "{arguments:?}");
+    assert_eq!(rendered.keys().collect::<Vec<_>>(), printed.keys().collect::<Vec<_>>(), "{arguments:?}");
     for (name, object) in printed {
         let same = assert_json_matches_no_panic(&rendered[&name], &object, Config::new(CompareMode::Strict));
         same.unwrap_or_else(|difference| panic!("{name} with {arguments:?}: {difference}"));

@@ -37,13 +37,13 @@ pub(super) fn service_account(installation: &Installation) -> Value {
     json!({ "apiVersion": "v1", "kind": "ServiceAccount", "metadata": without_empty(metadata) })
 }
 
-/// The ClusterRole of the operator. If `everywhere` is true, it includes the permissions in all namespaces.
+/// The `ClusterRole` of the operator. If `everywhere` is true, it includes the permissions in all namespaces.
 pub(super) fn cluster_role(installation: &Installation, everywhere: bool) -> Value {
     let rules = if everywhere { [namespaced_rules(), cluster_rules()].concat() } else { cluster_rules() };
     role("ClusterRole", &json!({ "name": installation.name(), "labels": installation.labels() }), &rules)
 }
 
-/// The binding of the ClusterRole, and the Role in the operator's own namespace with its binding.
+/// The binding of the `ClusterRole`, and the Role in the operator's own namespace with its binding.
 pub(super) fn role_and_bindings(installation: &Installation) -> [Value; 3] {
     let certificates: Vec<String> =
         [AUTHORITY.to_owned()].into_iter().chain(installation.certificate_secret()).collect();
@@ -70,7 +70,7 @@ fn role(kind: &str, metadata: &Value, rules: &[Value]) -> Value {
     json!({ "apiVersion": format!("{RBAC}/v1"), "kind": kind, "metadata": metadata, "rules": rules })
 }
 
-/// Binds a Role or a ClusterRole to the operator.
+/// Binds a Role or a `ClusterRole` to the operator.
 fn binding(installation: &Installation, role: &Value) -> Value {
     let subject = match &installation.user {
         Some(user) if *user != installation.service_account_user() => {
