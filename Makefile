@@ -63,7 +63,7 @@ soak-memory: ## Create and delete CLUSTERS=2000 clusters, and check that the con
 	$(CARGO) test $(OPERATOR) --lib -- --nocapture nothing_is_remembered
 
 soak-anything: export PARALLEL ?= 2
-soak-anything: ## Run SEQUENCES=200 random sequences of edits and faults, ROUND=20 at a time on each of PARALLEL=2 API servers
+soak-anything: ## Run SEQUENCES=200 random sequences of edits and faults, in rounds of ROUND=20, PARALLEL=2 rounds at a time
 	ANYTHING_SEQUENCES=$(or $(SEQUENCES),200) $(CARGO) test $(OPERATOR) --test integration -- --nocapture anything_in_any_order
 
 soak-node: export TESTBED_REAL = 1
