@@ -34,9 +34,7 @@ pub use job::JobRun;
 pub use placement::PodPlacement;
 pub use projection::{Observed, Owner, Workload, content};
 pub use received::Received;
-pub use watch::{
-    LAST_APPLIED, Scope, observe_metadata, observe_objects, observe_optional, observe_resources,
-};
+pub use watch::{LAST_APPLIED, Scope, observe_objects, observe_optional, observe_resources};
 pub(crate) use watch::{WATCH_SECONDS, watch_backoff};
 
 /// Identifies an object.

@@ -46,8 +46,7 @@ use crate::events::Events;
 use crate::memory::{Memories, PerObject};
 use crate::metrics::{Metrics, QueuedObject, Watched};
 use crate::observe::{
-    Change, ClusterIndex, Objects, Scope, observe_metadata, observe_objects, observe_optional,
-    observe_resources,
+    Change, ClusterIndex, Objects, Scope, observe_objects, observe_optional, observe_resources,
 };
 use crate::rollout::{Leaderless, ReadySince};
 use crate::topology::Topology;
@@ -114,9 +113,7 @@ impl Watches<'_> {
     /// Watches a kind of objects that the operator creates.
     fn watch_objects(&mut self, watched: (ApiResource, String)) {
         let synced = self.expect_list();
-        let (client, scope) = (self.dependencies.watches.clone(), self.scope.clone());
-        let (objects, changes) = (self.objects.clone(), self.changes.clone());
-        self.tasks.spawn(observe_objects(client, scope, watched, objects, changes, synced));
+        self.spawn::<false>(watched, synced);
     }
 
     /// Watches the PodMonitors, if their CustomResourceDefinition is installed. The operator does not wait for
@@ -144,9 +141,17 @@ impl Watches<'_> {
     /// installation may not grant the permission to watch them, and then Secrets are read instead.
     fn watch_secrets(&mut self) {
         let watched = (ApiResource::erase::<Secret>(&()), labels::CLUSTER.to_owned());
+        self.spawn::<true>(watched, || {});
+    }
+
+    fn spawn<const ONLY_METADATA: bool>(
+        &mut self,
+        watched: (ApiResource, String),
+        synced: impl FnOnce() + Send + 'static,
+    ) {
         let (client, scope) = (self.dependencies.watches.clone(), self.scope.clone());
         let (objects, changes) = (self.objects.clone(), self.changes.clone());
-        self.tasks.spawn(observe_metadata(client, scope, watched, objects, changes));
+        self.tasks.spawn(observe_objects::<ONLY_METADATA>(client, scope, watched, objects, changes, synced));
     }
 
     /// Watches the custom resources of a kind, and prepares their controller.

@@ -70,8 +70,9 @@ const PAGE: u32 = 50;
 /// continues where the last one ended, without a new list.
 pub(crate) const WATCH_SECONDS: u32 = 60;
 
-/// Watches the objects that a selector selects, and sends their changes. Never ends.
-pub async fn observe_objects(
+/// Watches the objects that a selector selects, and sends their changes. With `ONLY_METADATA`, the API server
+/// sends only their metadata. Never ends.
+pub async fn observe_objects<const ONLY_METADATA: bool>(
     client: Client,
     scope: Scope,
     watched: (ApiResource, String),
@@ -79,19 +80,8 @@ pub async fn observe_objects(
     changes: UnboundedSender<Change>,
     synced: impl FnOnce() + Send,
 ) {
-    let events = selected::<false>(client, &scope, &watched, objects, changes);
+    let events = selected::<ONLY_METADATA>(client, &scope, &watched, objects, changes);
     announced(events, synced).for_each(|_| std::future::ready(())).await;
-}
-
-/// Like [`observe_objects`], but the API server sends only the metadata of the objects.
-pub async fn observe_metadata(
-    client: Client,
-    scope: Scope,
-    watched: (ApiResource, String),
-    objects: Arc<Objects>,
-    changes: UnboundedSender<Change>,
-) {
-    selected::<true>(client, &scope, &watched, objects, changes).for_each(|_| std::future::ready(())).await;
 }
 
 /// The recorded events of the objects that a selector selects.
