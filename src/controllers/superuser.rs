@@ -96,7 +96,6 @@ async fn execute_verdict(
     cx: &Context,
     owner: &OwnerReference,
 ) -> Prepared {
-    let reference = &shard.spec.password.secret_key_ref;
     match verdict {
         PasswordVerdict::Right(password) => publish(shard, cx, owner, &password).await,
         PasswordVerdict::Create => match create(shard, cx, owner, &random_password()).await {
@@ -118,12 +117,16 @@ async fn execute_verdict(
             Prepared { troubles, may_start: true, may_replace: false }
         }
         PasswordVerdict::Missing => without_password(shard, cx, password_missing(shard, cx)),
-        PasswordVerdict::Unreadable => {
-            let message =
-                format!("Secret {} has no readable key {}. Restore the key.", reference.name, reference.key);
-            without_password(shard, cx, Trouble::lasting(Reason::PasswordMissing, message))
-        }
+        PasswordVerdict::Unreadable => without_password(shard, cx, key_unreadable(shard)),
     }
+}
+
+fn key_unreadable(shard: &MultiShard) -> Trouble {
+    let SecretKeyReference { name, key } = &shard.spec.password.secret_key_ref;
+    Trouble::lasting(
+        Reason::PasswordMissing,
+        format!("Secret {name} has no readable key {key}. Restore the key."),
+    )
 }
 
 /// Lets a shard continue while its password is unknown, but not start. Its new volumes would look like data whose
@@ -359,10 +362,7 @@ async fn create(
     let key = &shard.spec.password.secret_key_ref.key;
     match StoredPassword::of(Some(&stored.map_err(|error| trouble(&error))?), key) {
         StoredPassword::Password(password) => Ok(password),
-        _ => Err(Trouble::lasting(
-            Reason::PasswordMissing,
-            format!("Secret {} has no readable key {key}. Restore the key.", manifest.name),
-        )),
+        _ => Err(key_unreadable(shard)),
     }
 }
 
