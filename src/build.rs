@@ -44,7 +44,7 @@ use multigres_crds::defaults;
 pub use manifest::{Manifest, Ownership};
 pub use multi_cell::READS;
 pub use multi_shard::disruption_budget;
-pub use observability::{METRICS_PORT, POD_MONITOR, pod_monitor, pod_monitors};
+pub use observability::{METRICS_PORT, POD_MONITOR, SCRAPED_PORTS, TARGET_LABELS, pod_monitor, pod_monitors};
 pub use pod::RESTARTED_AT;
 pub use pooler::{BACKUP_PATH, DATA, SOCKET_DIR};
 pub use render::{manifests, render, render_children};

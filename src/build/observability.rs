@@ -22,9 +22,11 @@ pub const POD_MONITOR: &str = "PodMonitor";
 pub const METRICS_PORT: &str = "otel-metrics";
 /// Name of the port with the metrics of pgctld, which shares its pod with a pooler.
 const PGCTLD_METRICS_PORT: &str = "pgctld-metrics";
+/// Names of all ports with metrics.
+pub const SCRAPED_PORTS: [&str; 3] = ["metrics", METRICS_PORT, PGCTLD_METRICS_PORT];
 
 /// Labels of pods that become labels of their metrics.
-const TARGET_LABELS: [&str; 7] = [
+pub const TARGET_LABELS: [&str; 7] = [
     labels::CLUSTER,
     labels::COMPONENT,
     labels::CELL,
@@ -79,8 +81,7 @@ pub fn pod_monitor(cluster: &MultigresCluster) -> Option<Manifest> {
         Some(interval) => json!({ "port": port, "interval": interval }),
         None => json!({ "port": port }),
     };
-    let endpoints: Vec<Value> =
-        ["metrics", METRICS_PORT, PGCTLD_METRICS_PORT].into_iter().map(endpoint).collect();
+    let endpoints: Vec<Value> = SCRAPED_PORTS.into_iter().map(endpoint).collect();
     let body = json!({
         "apiVersion": resource.api_version,
         "kind": resource.kind,

@@ -6,6 +6,7 @@ use multigres_crds::labels;
 use serde_json::{Value, json};
 
 use super::{Installation, NAMESPACE, alerts, dashboards, selector};
+use crate::build::{SCRAPED_PORTS, TARGET_LABELS};
 
 const API_VERSION: &str = "monitoring.coreos.com/v1";
 
@@ -48,19 +49,18 @@ fn operator_monitor(installation: &Installation) -> Value {
 
 /// The PodMonitor for the pods of all clusters.
 fn cluster_monitor(installation: &Installation) -> Value {
-    use labels::{CELL, CLUSTER, COMPONENT, DATABASE, POOL, SHARD, TABLE_GROUP};
     let (monitor, watched) =
         (&installation.values.monitoring.cluster_pod_monitor, &installation.values.watch_namespaces);
     let endpoint = |port| json!({ "port": port, "interval": monitor.interval });
-    let endpoints = ["metrics", "otel-metrics", "pgctld-metrics"].map(endpoint);
+    let endpoints = SCRAPED_PORTS.map(endpoint);
     json!({
         "apiVersion": API_VERSION,
         "kind": "PodMonitor",
         "metadata": installation.labeled_metadata(&format!("{}-clusters", installation.name()), &monitor.labels),
         "spec": {
             "namespaceSelector": if watched.is_empty() { json!({ "any": true }) } else { json!({ "matchNames": watched }) },
-            "selector": { "matchExpressions": [{ "key": CLUSTER, "operator": "Exists" }] },
-            "podTargetLabels": [CLUSTER, COMPONENT, CELL, DATABASE, TABLE_GROUP, SHARD, POOL],
+            "selector": { "matchExpressions": [{ "key": labels::CLUSTER, "operator": "Exists" }] },
+            "podTargetLabels": TARGET_LABELS,
             "podMetricsEndpoints": endpoints,
         },
     })
