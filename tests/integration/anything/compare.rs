@@ -106,6 +106,11 @@ pub fn compare(
             comparison.differences.push(format!("{what} is too much"));
         }
     }
+    // An instance that has lost its StatefulSet is not compared, but it keeps its Services and its share of the budget.
+    let is_orphan = |(key, object): &(&Key, &Value)| {
+        is_instance(object) && !is_compared(object) && !fresh.contains_key(key)
+    };
+    comparison.stale_pods.extend(there.iter().filter(is_orphan).map(|(_, pod)| pod.clone()));
     for (kind, name) in released.iter().filter(|key| is_child(key) && !explained.contains(key)) {
         comparison.differences.push(format!("{kind} {name} was released, but never asked for"));
     }
