@@ -34,6 +34,10 @@ const STORED_IF_EMPTY: [&str; 1] = ["storageClassName"];
 const SERVICE_ACCOUNT: [&str; 2] =
     ["/spec/template/spec/serviceAccountName", "/spec/template/spec/serviceAccount"];
 
+/// The address families of a Service, and their default. API servers keep the value if a write omits it. So it remains
+/// unless a replacement sets the default.
+const IP_FAMILY_POLICY: (&str, &str) = ("/spec/ipFamilyPolicy", "SingleStack");
+
 /// The differences, as JSON pointers into the live object.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Drift {
@@ -61,8 +65,11 @@ impl Drift {
                 }
             }
         }
-        if drift.unwanted().any(|pointer| SERVICE_ACCOUNT.contains(&pointer.as_str())) {
-            drift.added.extend(SERVICE_ACCOUNT.map(str::to_owned));
+        // An apply that omits these fields would leave them without an owner.
+        for restored in [&SERVICE_ACCOUNT[..], &[IP_FAMILY_POLICY.0]] {
+            if drift.unwanted().any(|pointer| restored.contains(&pointer.as_str())) {
+                drift.added.extend(restored.iter().copied().map(str::to_owned));
+            }
         }
         for found in [&mut drift.added, &mut drift.dropped] {
             found.sort_by_cached_key(|pointer| in_list_order(pointer));
@@ -121,7 +128,10 @@ pub fn repaired(desired: &Value, live: &Value, drift: &Drift) -> Value {
     unwanted.dedup();
     // From the end, so that removing a list item does not move the others.
     for pointer in unwanted.into_iter().rev() {
-        remove(&mut object, pointer);
+        match object.pointer_mut(pointer) {
+            Some(policy) if pointer == IP_FAMILY_POLICY.0 => *policy = IP_FAMILY_POLICY.1.into(),
+            _ => remove(&mut object, pointer),
+        }
     }
     overlay(&mut object, desired);
     object

@@ -3,8 +3,8 @@
 use multigres_crds::defaults::GATEWAY_SERVICE_PORT;
 use multigres_crds::resolve::{Children, reads_port};
 use multigres_crds::v1alpha1::{
-    DatabaseRole, Gateway, GatewayService, MultiCellSpec, MultiShard, MultiShardSpec, NetworkPolicySettings,
-    RoleAccess, ServiceType,
+    DatabaseRole, Gateway, GatewayService, IpFamilyPolicy, MultiCellSpec, MultiShard, MultiShardSpec,
+    NetworkPolicySettings, RoleAccess, ServiceType,
 };
 
 use super::{Consequence, Disruption};
@@ -53,6 +53,11 @@ fn gateway(old: &Gateway, new: &Gateway) -> Vec<String> {
         }
     }
     changes.extend(exposure(old_service, new_service));
+    let is_dual_stack =
+        |service: &GatewayService| service.ip_family_policy == Some(IpFamilyPolicy::PreferDualStack);
+    if is_dual_stack(old_service) && !is_dual_stack(new_service) {
+        changes.push("PreferDualStack → SingleStack: its second address is removed".to_owned());
+    }
     match (&old.tls, &new.tls) {
         (None, Some(_)) => changes.push("clients without TLS are refused".to_owned()),
         (Some(_), None) => changes.push("clients that require TLS cannot connect".to_owned()),
@@ -160,6 +165,7 @@ mod tests {
         let tls = || json!({"service": {"type": "ClusterIP"}, "tls": {"secretRef": {"name": "t"}}});
         let ranges = |ranges: &[&str]| service(json!({ "loadBalancerSourceRanges": ranges }));
         let inside = || service(json!({"type": "ClusterIP"}));
+        let dual_stack = || service(json!({"ipFamilyPolicy": "PreferDualStack"}));
         for (old, new, expected) in [
             (inside(), inside(), &[][..]),
             (inside(), service(json!({"type": "ClusterIP", "port": 5432})), &[]),
@@ -194,6 +200,12 @@ mod tests {
                 ranges(&[]),
                 ranges(&["10.0.0.0/8"]),
                 &["clients outside of the new loadBalancerSourceRanges cannot connect"],
+            ),
+            (service(json!({})), dual_stack(), &[]),
+            (
+                dual_stack(),
+                service(json!({})),
+                &["PreferDualStack → SingleStack: its second address is removed"],
             ),
             (inside(), tls(), &["clients without TLS are refused"]),
             (tls(), inside(), &["clients that require TLS cannot connect"]),

@@ -95,6 +95,7 @@ async fn edits_of_services_are_reverted() {
         ("json", r#"[{"op":"add","path":"/spec/ports/-","value":{"name":"extra","port":99}}]"#),
         ("merge", r#"{"spec":{"selector":{"extra":"label"}}}"#),
         ("merge", r#"{"spec":{"sessionAffinity":"ClientIP"}}"#),
+        ("merge", r#"{"spec":{"ipFamilyPolicy":"PreferDualStack"}}"#),
         ("merge", r#"{"spec":{"selector":{"multigres.com/component":null}}}"#),
     ] {
         put_back(&namespace, "service", "small-admin", patch).await;

@@ -41,16 +41,17 @@ async fn a_gateway_gets_the_requested_address_families() {
         let cells = json!({"templates": [template]});
         namespace.clusters().merge("small", json!({"spec": {"cells": cells}})).await.allowed();
     };
-    namespace.until("service", name, "single", |it| families(it) == (vec!["IPv4"], "SingleStack")).await;
-    set(json!("PreferDualStack")).await;
+    let is_single = |it: &Value| families(it) == (vec!["IPv4"], "SingleStack");
     let is_dual = |it: &Value| families(it) == (vec!["IPv4", "IPv6"], "PreferDualStack");
-    namespace.until("service", name, "dual", is_dual).await;
-    // The API server removes an address only on request.
-    set(Value::Null).await;
-    let cluster = converged(&namespace, "small").await;
-    assert!(!cluster["status"].to_string().contains("ApplyFailed"), "{cluster:#}");
-    namespace.until("service", name, "dual", is_dual).await;
-    set(json!("SingleStack")).await;
-    namespace.until("service", name, "single", |it| families(it) == (vec!["IPv4"], "SingleStack")).await;
-    converged(&namespace, "small").await;
+    let first = namespace.until("service", name, "single", is_single).await;
+    // API servers keep the policy if a write omits it, so the operator must set the default itself.
+    for single in [Value::Null, json!("SingleStack")] {
+        set(json!("PreferDualStack")).await;
+        namespace.until("service", name, "dual", is_dual).await;
+        set(single).await;
+        let service = namespace.until("service", name, "single", is_single).await;
+        assert_eq!(service["spec"]["clusterIPs"], first["spec"]["clusterIPs"]);
+        let cluster = converged(&namespace, "small").await;
+        assert!(!cluster["status"].to_string().contains("ApplyFailed"), "{cluster:#}");
+    }
 }

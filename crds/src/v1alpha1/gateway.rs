@@ -22,7 +22,7 @@ pub struct GatewayService {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reads: Option<bool>,
     /// Address families of the Service. `PreferDualStack` gives it an IPv4 and an IPv6 address where the Kubernetes
-    /// cluster has both. Default: `SingleStack`; a Service that had both keeps them until `SingleStack` is written.
+    /// cluster has both. Default: `SingleStack`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ip_family_policy: Option<IpFamilyPolicy>,
     /// Annotations of the Service, for the cloud's load balancer.

@@ -62,6 +62,19 @@ fn a_service_account_is_removed_together_with_its_alias() {
     assert!(Drift::between(&desired, &live(&spec, &json!({})), US).is_none());
 }
 
+#[test]
+fn a_policy_of_address_families_is_reset_to_its_default() {
+    let desired = json!({ "spec": {} });
+    for manager in [US, "other"] {
+        let fields = json!({ "f:spec": { "f:ipFamilyPolicy": {} } });
+        let entry = json!({ "manager": manager, "operation": "Apply", "fieldsV1": fields });
+        let live = json!({ "metadata": { "managedFields": [entry] }, "spec": { "ipFamilyPolicy": "PreferDualStack" } });
+        let drift = Drift::between(&desired, &live, US);
+        assert_eq!(drift.added, ["/spec/ipFamilyPolicy"], "an apply would keep the policy");
+        assert_eq!(repaired(&desired, &live, &drift)["spec"], json!({ "ipFamilyPolicy": "SingleStack" }));
+    }
+}
+
 /// `kubectl rollout restart` adds an annotation to a template without any.
 #[test]
 fn an_annotation_added_to_a_template_is_named() {

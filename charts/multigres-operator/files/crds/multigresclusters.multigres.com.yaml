@@ -917,7 +917,7 @@ spec:
                                     ipFamilyPolicy:
                                       description: |-
                                         Address families of the Service. `PreferDualStack` gives it an IPv4 and an IPv6 address where the Kubernetes
-                                        cluster has both. Default: `SingleStack`; a Service that had both keeps them until `SingleStack` is written.
+                                        cluster has both. Default: `SingleStack`.
                                       enum:
                                       - SingleStack
                                       - PreferDualStack
