@@ -16,8 +16,11 @@ use serde_json::{Map, Value};
 const ASSIGNED: [&str; 6] =
     ["clusterIP", "clusterIPs", "healthCheckNodePort", "nodePort", "volumeName", "loadBalancerClass"];
 
-/// Defaults that the API server adds within maps that have a single owner, such as a `fieldRef`.
+/// Defaults that the API server adds within maps and lists that have a single owner, such as a `fieldRef`.
 const DEFAULTED: [&str; 2] = ["apiVersion", "divisor"];
+
+/// A list with a single owner and many defaults. It is immutable, so nobody can add a field to it.
+const CLAIM_TEMPLATES: &str = "volumeClaimTemplates";
 
 /// Fields with quantities, or with maps of them.
 const QUANTITIES: [&str; 3] = ["requests", "limits", "sizeLimit"];
@@ -289,6 +292,7 @@ fn collect_field(
 ) {
     let Some(live) = live.get(name) else { return };
     path.within(name, |path| match desired.get(name) {
+        Some(_) if name == CLAIM_TEMPLATES => {}
         Some(desired) if is_leaf(inner) => collect_atomic(desired, live, path, unwanted),
         Some(desired) => collect(inner, desired, live, path, unwanted),
         None if ASSIGNED.contains(&name) => {}
@@ -300,14 +304,25 @@ fn is_leaf(owned: &Value) -> bool {
     owned.as_object().is_some_and(Map::is_empty)
 }
 
-/// Finds unwanted fields in a map that has a single owner, such as the selector of a Service or a disruption budget.
+/// Finds unwanted fields in a map or list that has a single owner, such as the selector of a Service or the rules of a
+/// NetworkPolicy.
 fn collect_atomic(desired: &Value, live: &Value, path: &mut FieldPointer, unwanted: &mut Vec<String>) {
-    let (Value::Object(desired), Value::Object(live)) = (desired, live) else { return };
-    for (key, live) in live.iter().filter(|(key, _)| !DEFAULTED.contains(&key.as_str())) {
-        path.within(key, |path| match desired.get(key) {
-            Some(desired) => collect_atomic(desired, live, path, unwanted),
-            None => unwanted.push(path.pointer.clone()),
-        });
+    match (desired, live) {
+        (Value::Object(desired), Value::Object(live)) => {
+            for (key, live) in live.iter().filter(|(key, _)| !DEFAULTED.contains(&key.as_str())) {
+                path.within(key, |path| match desired.get(key) {
+                    Some(desired) => collect_atomic(desired, live, path, unwanted),
+                    None => unwanted.push(path.pointer.clone()),
+                });
+            }
+        }
+        // A list of another length is reported as changed.
+        (Value::Array(desired), Value::Array(live)) if desired.len() == live.len() => {
+            for (i, (desired, live)) in desired.iter().zip(live).enumerate() {
+                path.within(&i.to_string(), |path| collect_atomic(desired, live, path, unwanted));
+            }
+        }
+        _ => {}
     }
 }
 

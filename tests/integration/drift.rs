@@ -132,6 +132,13 @@ async fn edits_of_network_policies_are_reverted() {
     ] {
         put_back(&namespace, "networkpolicy", "small-app-default-0-inf", patch).await;
     }
+    // The rules are a list with a single owner, so `managedFields` does not show a field that is added to one of them.
+    for patch in [
+        r#"[{"op":"add","path":"/spec/ingress/0/from","value":[{"podSelector":{}}]}]"#,
+        r#"[{"op":"add","path":"/spec/ingress/0/ports/0/endPort","value":65535}]"#,
+    ] {
+        put_back(&namespace, "networkpolicy", "small-multigateway-a", ("json", patch)).await;
+    }
     let policies = async || namespace.must(&["get", "networkpolicies", "-o", "name"]).await.lines().count();
     let one_for_each_child = policies().await;
     assert_eq!(one_for_each_child, 5);
@@ -305,6 +312,18 @@ async fn fields_removed_from_a_cluster_are_removed_from_its_objects() {
             r#"{"multiGateway":{"service":{"type":"ClusterIP","reads":true}}}"#,
             r#"{"multiGateway":{"service":{"type":"ClusterIP","reads":false}}}"#,
             service,
+        ),
+        (
+            "/spec/admin",
+            r#"{"spec":{"placement":{"tolerations":[{"key":"a","effect":"NoExecute","tolerationSeconds":9}]}}}"#,
+            r#"{"spec":{"placement":{"tolerations":[{"key":"a","effect":"NoExecute"}]}}}"#,
+            ("deployment", "small-multiadmin"),
+        ),
+        (
+            "/spec/networkPolicy",
+            r#"{"enabled":true,"clients":[{"podSelector":{"matchLabels":{"app":"web"}}}]}"#,
+            r#"{"enabled":true}"#,
+            ("networkpolicy", "small-multigateway-a"),
         ),
         (pool, r#"{"replicas":2,"podLabels":{"extra":"label"}}"#, r#"{"replicas":2}"#, instance),
         (pool, r#"{"replicas":2,"serviceAccountName":"default"}"#, r#"{"replicas":2}"#, instance),

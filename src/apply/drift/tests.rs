@@ -44,6 +44,27 @@ fn a_key_added_to_a_map_with_one_owner_is_found() {
 }
 
 #[test]
+fn a_field_in_a_list_with_one_owner_is_found() {
+    let ports = json!([{ "port": 5432 }]);
+    let desired = json!({ "spec": { "ingress": [{ "ports": ports }], "volumeClaimTemplates": [{}] } });
+    let fields = json!({ "f:spec": { "f:ingress": {}, "f:volumeClaimTemplates": {} } });
+    for (rule, unwanted) in [
+        (json!({ "ports": ports }), &[][..]),
+        (json!({ "ports": ports, "from": [{ "podSelector": {} }] }), &["/spec/ingress/0/from"]),
+        (json!({ "ports": [{ "port": 5432, "endPort": 9000 }] }), &["/spec/ingress/0/ports/0/endPort"]),
+    ] {
+        let between = |manager: &str| {
+            let entry = json!({ "manager": manager, "operation": "Apply", "fieldsV1": fields });
+            let spec =
+                json!({ "ingress": [rule], "volumeClaimTemplates": [{ "status": { "phase": "Pending" } }] });
+            Drift::between(&desired, &json!({ "metadata": { "managedFields": [entry] }, "spec": spec }), US)
+        };
+        assert_eq!(between(US).dropped, unwanted);
+        assert_eq!(between("other").added, unwanted);
+    }
+}
+
+#[test]
 fn a_service_account_is_removed_together_with_its_alias() {
     let with_pod = |pod: Value| json!({ "template": { "spec": pod } });
     let desired = json!({ "spec": with_pod(json!({})) });
