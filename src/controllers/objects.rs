@@ -51,7 +51,9 @@ where
         let seen = cx.objects.get(&key);
         match cx.applier.ensure(manifest, &reference, seen.as_ref().into()).await {
             Ok(Applied { outcome, immutable }) => {
-                if !immutable.is_empty() {
+                if immutable.is_empty() {
+                    result.troubles.extend(volumes::catch_up(cx, manifest).await.err());
+                } else {
                     grow_or_report(&immutable, manifest, cx, &mut result).await;
                 }
                 outcome.count(&cx.metrics, &key.kind);

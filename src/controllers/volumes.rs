@@ -1,6 +1,6 @@
 //! Grows volumes. Kubernetes does not allow changes of a StatefulSet's claim templates. So each claim is grown, and
 //! the StatefulSet is recreated with the new templates while its pods keep running. The claim of a backup volume is
-//! simply grown.
+//! simply grown. Only bound claims can grow, so the others follow once they are bound.
 
 mod detach;
 
@@ -42,8 +42,35 @@ async fn grow_claim(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> 
     if !is_smaller(&live, &wanted) {
         return Ok(false);
     }
-    request(&claims, &manifest.name, &wanted).await?;
+    request(&claims, &live, &wanted).await?;
     Ok(true)
+}
+
+/// Grows the claims that are smaller than the templates of their StatefulSet: retained ones, and those that were not
+/// bound when the templates grew.
+pub async fn catch_up(cx: &Context, manifest: &Manifest) -> Result<(), Trouble> {
+    let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), &manifest.namespace);
+    let cluster = manifest.label(labels::CLUSTER).unwrap_or_default();
+    for template in manifest.claim_templates() {
+        let (Some(wanted), prefix) = (requested(&template), prefix(manifest, &template)) else { continue };
+        let is_behind = |key: &ObjectKey, object: &Observed| {
+            is_of(&key.name, &prefix)
+                && !object.deleting
+                && capacity(object).is_some_and(|is| is.value() < wanted.value())
+        };
+        for (key, _) in cx.objects.of_cluster(&manifest.namespace, cluster, is_behind) {
+            let live = claims.get_opt(&key.name).await.map_err(|error| unreachable(manifest, &error))?;
+            if let Some(live) = live.filter(|live| is_smaller(live, &wanted)) {
+                request(&claims, &live, &wanted).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Size of the volume of a cached claim. None if it is not bound.
+fn capacity(claim: &Observed) -> Option<&Quantity> {
+    claim.claim.as_ref()?.capacity.as_ref()
 }
 
 /// Grows the claims of a StatefulSet whose templates ask for more, and then deletes the StatefulSet without its
@@ -70,7 +97,7 @@ async fn grow_set(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
     for change in &changes {
         let Some(storage) = &change.growth else { continue };
         for claim in found.iter().filter(|claim| change.is_of(claim) && is_smaller(claim, storage)) {
-            request(&claims, &claim.name_any(), storage).await?;
+            request(&claims, claim, storage).await?;
         }
     }
     let waits = |message: String| Trouble::passing(Reason::AwaitingVolumeGrowth, message);
@@ -103,7 +130,7 @@ pub fn growing(shard: &MultiShard, cx: &Context) -> Option<(Reason, String)> {
             None => &shard.spec.backup.filesystem.as_ref()?.volume_claim_template,
         };
         let wanted = template.resources.requests.storage.as_ref()?;
-        let capacity = claim.claim.as_ref()?.capacity.as_ref()?;
+        let capacity = capacity(claim)?;
         (capacity.value() < wanted.value()).then(|| {
             (Reason::AwaitingVolumeGrowth, format!("volume {} has {} of {}", key.name, capacity.0, wanted.0))
         })
@@ -224,9 +251,19 @@ fn is_smaller(claim: &PersistentVolumeClaim, storage: &Quantity) -> bool {
     requested(claim).is_none_or(|is| is.value() < storage.value())
 }
 
-async fn request(claims: &Api<PersistentVolumeClaim>, name: &str, storage: &Quantity) -> Result<(), Trouble> {
+/// Requests a size for a claim, if it is bound. Waiting for a claim that is not bound could block the replacement of the
+/// pod for which it waits.
+async fn request(
+    claims: &Api<PersistentVolumeClaim>,
+    claim: &PersistentVolumeClaim,
+    storage: &Quantity,
+) -> Result<(), Trouble> {
+    if claim.status.as_ref().and_then(|status| status.phase.as_deref()) != Some("Bound") {
+        return Ok(());
+    }
+    let name = claim.name_any();
     let patch = json!({ "spec": { "resources": { "requests": { "storage": storage } } } });
-    match claims.patch(name, &patch_params(), &Patch::Merge(patch)).await {
+    match claims.patch(&name, &patch_params(), &Patch::Merge(patch)).await {
         Ok(_) => Ok(()),
         Err(kube::Error::Api(status)) if [403, 422].contains(&status.code) => Err(Trouble::lasting(
             Reason::VolumeNotExpandable,

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use serde_json::{Value, json};
-use testbed::Options;
+use testbed::{Options, STORAGE_CLASS};
 
 use crate::installation::{Installation, Namespace, eventually};
 use crate::samples::{SMALL, condition, converged, small};
@@ -132,6 +132,37 @@ async fn claims_survive_a_change_of_size_and_retention_policy() {
     };
     assert_eq!(identities(&before), identities(&after));
     assert_ne!(replicas(&namespace).await["metadata"]["uid"], set["uid"]);
+}
+
+/// Kubernetes refuses to grow a claim that is not bound, which may take until its pod is replaced.
+#[tokio::test]
+async fn claims_that_are_not_bound_grow_later() {
+    let installation = Installation::start(Options { fake_nodes: 2, ..Options::default() }).await.unwrap();
+    let namespace = installation.namespace("rollouts-unbound").await;
+    // Without a default StorageClass, claims are not bound. They get the class as soon as there is one.
+    let set_default = async |is_default: bool| {
+        let annotation = format!("storageclass.kubernetes.io/is-default-class={is_default}");
+        namespace.must(&["annotate", "--overwrite", "storageclass", STORAGE_CLASS, &annotation]).await;
+    };
+    set_default(false).await;
+    namespace.apply(SMALL).await.unwrap();
+    let have = async |size: &str| {
+        let claims = claims(&namespace).await;
+        (claims.len() == 3 && claims.iter().all(|(_, state)| state.starts_with(size))).then_some(claims)
+    };
+    let before = eventually("the claims exist", || have("2Gi")).await.unwrap();
+
+    namespace.apply(&SMALL.replace("storage: 2048Mi", "storage: 3Gi")).await.unwrap();
+    let name = format!("{SHARD}-a-replica-pg");
+    let is_larger = |set: &Value| {
+        set["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"] == "3Gi"
+    };
+    namespace.until("statefulset", &name, "is recreated for larger volumes", is_larger).await;
+    assert_eq!(claims(&namespace).await, before);
+
+    set_default(true).await;
+    eventually("the claims have grown", || have("3Gi")).await.unwrap();
+    converged(&namespace, "small").await;
 }
 
 /// The process that runs the StatefulSet controller and the garbage collector.
