@@ -11,6 +11,7 @@ use futures::channel::mpsc::UnboundedSender;
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt};
 use kube::api::{Api, ApiResource};
+use kube::runtime::reflector::store::Writer;
 use kube::runtime::reflector::{self, Store};
 use kube::runtime::utils::{Backoff, ResetTimerBackoff};
 use kube::runtime::watcher::{self, Event, ExponentialBackoff};
@@ -195,18 +196,39 @@ pub fn observe_resources<K>(
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Send + Sync + 'static,
 {
-    let (store, mut writer) = reflector::store();
+    let (store, writer) = reflector::store();
+    let mut write = without_delay(writer);
     let resource = ApiResource::erase::<K>(&());
     let keep = move |event| {
         let event = converted(event, typed)?;
         seen(&event);
-        writer.apply_watcher_event(&event);
+        write(&event);
         Some(event)
     };
     let api = scope.api::<false>(client, &resource);
     let events = events(api, resource.kind.clone(), watcher::Config::default());
     let stream = recorded(events, resource.kind, objects, changes, keep).applied_objects();
     (store, stream)
+}
+
+/// Returns a function that writes events to a store. kube shows the objects of a list only after its last page, but each
+/// of them triggers a controller at once. So the objects of later lists are also stored as they arrive. During the
+/// first list, no controller runs.
+fn without_delay<K>(mut writer: Writer<K>) -> impl FnMut(&Event<K>)
+where
+    K: Resource<DynamicType = ()> + Clone + 'static,
+{
+    let mut is_listed = false;
+    move |event| {
+        match event {
+            Event::InitApply(object) if is_listed => {
+                writer.apply_watcher_event(&Event::Apply(object.clone()))
+            }
+            Event::InitDone => is_listed = true,
+            _ => {}
+        }
+        writer.apply_watcher_event(event);
+    }
 }
 
 /// Records the events of a watch in `objects`, after `keep` has stored them. Changes are sent only after that, so
@@ -409,6 +431,26 @@ mod tests {
             assert_eq!(objects.is_complete(POD_MONITOR), exists);
             assert_eq!(objects.keys_of(POD_MONITOR).len(), usize::from(exists));
             assert_eq!(lists.load(Relaxed), complete_lists);
+        }
+    }
+
+    #[test]
+    fn objects_of_a_later_list_are_stored_before_its_last_page() {
+        let (store, writer) = reflector::store::<ConfigMap>();
+        let mut write = without_delay(writer);
+        let listed = |name: &str| Event::InitApply(typed(object(name)).unwrap());
+        for (event, expected) in [
+            (Event::Init, &[][..]),
+            (listed("a"), &[]),
+            (Event::InitDone, &["a"]),
+            (Event::Init, &["a"]),
+            (listed("b"), &["a", "b"]),
+            (Event::InitDone, &["b"]),
+        ] {
+            write(&event);
+            let mut stored: Vec<String> = store.state().iter().map(|object| object.name_any()).collect();
+            stored.sort();
+            assert_eq!(stored, expected, "{event:?}");
         }
     }
 
