@@ -11,14 +11,13 @@ mod violations;
 use std::sync::OnceLock;
 
 use jsonschema::Validator;
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::JSONSchemaProps;
 use multigres_crds::kind::{HasKind, Kind};
 use multigres_crds::with_type;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use crate::document::path::FieldPath;
-use crate::document::schema::openapi::{child, is_date_time, nullable, property};
+use crate::document::schema::openapi::{OpenApi, is_date_time};
 use crate::fast::json::Json;
 use crate::fast::schema_check;
 use crate::fast::schema_node::SchemaNode;
@@ -31,7 +30,8 @@ pub use violations::{UNKNOWN_FIELD, Violation, ViolationOrigin};
 /// The schema of one kind.
 #[derive(Debug)]
 pub struct Schema {
-    root: JSONSchemaProps,
+    kind: Kind,
+    root: OpenApi,
     node: SchemaNode,
     server: OnceLock<Option<Validator>>,
     offline: OnceLock<Option<Validator>>,
@@ -47,30 +47,19 @@ impl Schema {
     }
 
     fn defined(kind: Kind) -> Option<Self> {
-        let version = multigres_crds::schema::crd(kind)?.spec.versions.into_iter().next()?;
-        Some(Self::new(version.schema?.open_api_v3_schema?))
+        let root = serde_json::from_value(definition(kind)?).ok()?;
+        Some(Self {
+            kind,
+            node: SchemaNode::of(&root),
+            root,
+            server: OnceLock::new(),
+            offline: OnceLock::new(),
+        })
     }
 
     /// Compiles the validator that finds violations, before it is needed.
     pub(crate) fn warm(&self, strictness: Strictness) {
         self.validator(strictness);
-    }
-
-    /// Creates the schema for the parts that users write. `status` belongs to the operator, and `metadata` is checked
-    /// separately.
-    fn new(mut root: JSONSchemaProps) -> Self {
-        let properties = root.properties.get_or_insert_default();
-        for (name, type_) in
-            [("apiVersion", Some("string")), ("kind", Some("string")), ("metadata", None), ("status", None)]
-        {
-            let anything = JSONSchemaProps {
-                type_: type_.map(str::to_owned),
-                x_kubernetes_preserve_unknown_fields: Some(true),
-                ..JSONSchemaProps::default()
-            };
-            properties.insert(name.to_owned(), anything);
-        }
-        Self { node: SchemaNode::of(&root), root, server: OnceLock::new(), offline: OnceLock::new() }
     }
 
     /// Deserializes a value if it is valid.
@@ -110,7 +99,7 @@ impl Schema {
     /// A neutral value that is valid at a path.
     pub fn placeholder(&self, path: &FieldPath) -> Value {
         let names = path.names();
-        let schema = names.iter().try_fold(&self.root, |schema, name| child(schema, name));
+        let schema = names.iter().try_fold(&self.root, |schema, name| schema.child(name));
         schema.map_or(Value::Null, placeholder)
     }
 
@@ -118,27 +107,41 @@ impl Schema {
         let validator = match strictness {
             Strictness::Server => self.server.get_or_init(|| {
                 lazy::count();
-                compile(&self.root, strictness)
+                compile(self.kind, strictness)
             }),
             // Not counted, because only commands need the offline validator.
-            Strictness::Offline => self.offline.get_or_init(|| compile(&self.root, strictness)),
+            Strictness::Offline => self.offline.get_or_init(|| compile(self.kind, strictness)),
         };
         validator.as_ref()
     }
 }
 
-fn placeholder(schema: &JSONSchemaProps) -> Value {
-    if nullable(schema) {
+/// The schema of the parts that users write, as JSON. `status` belongs to the operator, and `metadata` is checked
+/// separately.
+fn definition(kind: Kind) -> Option<Value> {
+    let version = multigres_crds::schema::crd(kind)?.spec.versions.into_iter().next()?;
+    let mut root = serde_json::to_value(version.schema?.open_api_v3_schema?).ok()?;
+    let anything = json!({ "x-kubernetes-preserve-unknown-fields": true });
+    for name in ["apiVersion", "kind", "metadata", "status"] {
+        root["properties"][name] = anything.clone();
+    }
+    for name in ["apiVersion", "kind"] {
+        root["properties"][name]["type"] = "string".into();
+    }
+    Some(root)
+}
+
+fn placeholder(schema: &OpenApi) -> Value {
+    if schema.nullable {
         return Value::Null;
     }
-    if let Some(first) = schema.enum_.iter().flatten().next() {
-        return first.0.clone();
+    if let Some(first) = schema.options.iter().flatten().next() {
+        return first.clone();
     }
     match schema.type_.as_deref() {
         Some("object") => {
-            let required = schema.required.iter().flatten();
-            let field = |name: &String| Some((name.clone(), placeholder(property(schema, name)?)));
-            Value::Object(required.filter_map(field).collect())
+            let field = |name: &String| Some((name.clone(), placeholder(schema.property(name)?)));
+            Value::Object(schema.required.iter().filter_map(field).collect())
         }
         Some("array") => json!([]),
         Some("integer") => json!(schema.minimum.map_or(0, minimum)),
@@ -154,8 +157,8 @@ fn minimum(bound: f64) -> i64 {
 }
 
 /// Compiles the schema. None if this fails, which a test excludes.
-fn compile(root: &JSONSchemaProps, strictness: Strictness) -> Option<Validator> {
-    let mut schema = serde_json::to_value(root).ok()?;
+fn compile(kind: Kind, strictness: Strictness) -> Option<Validator> {
+    let mut schema = definition(kind)?;
     translate(&mut schema, strictness);
     jsonschema::options()
         .should_validate_formats(true)
@@ -167,6 +170,8 @@ fn compile(root: &JSONSchemaProps, strictness: Strictness) -> Option<Validator> 
 /// Converts Kubernetes' OpenAPI schema to JSON Schema.
 fn translate(schema: &mut Value, strictness: Strictness) {
     let Value::Object(schema) = schema else { return };
+    // The validator would keep a copy of each description.
+    schema.remove("description");
     let is_true = |schema: &Map<String, Value>, key: &str| schema.get(key) == Some(&Value::Bool(true));
     let mut types: Vec<Value> = schema.remove("type").into_iter().collect();
     if is_true(schema, "x-kubernetes-int-or-string") {
@@ -251,8 +256,8 @@ mod tests {
             "x-kubernetes-preserve-unknown-fields",
             "x-kubernetes-validations",
         ];
-        for (kind, schema) in Kind::ALL.map(|kind| (kind.as_str(), Schema::of(kind).unwrap())) {
-            multigres_crds::schema::visit(&mut schema.root.clone(), &mut |schema| {
+        for (kind, root) in Kind::ALL.map(|kind| (kind.as_str(), definition(kind).unwrap())) {
+            multigres_crds::schema::visit(&mut serde_json::from_value(root).unwrap(), &mut |schema| {
                 let Value::Object(keywords) = serde_json::to_value(&*schema).unwrap() else {
                     panic!("{kind}")
                 };

@@ -1,10 +1,9 @@
 //! A schema in a form that allows a fast check: without hash maps, and without keywords that are not checked.
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::JSONSchemaProps;
 use serde_json::Value;
 
 use crate::document::schema::normalize;
-use crate::document::schema::openapi::{is_date_time, items, list_key, nullable, values};
+use crate::document::schema::openapi::{OpenApi, is_date_time};
 
 /// The schema of one value.
 #[derive(Debug)]
@@ -61,33 +60,30 @@ enum NumberFormat {
 }
 
 impl SchemaNode {
-    pub fn of(schema: &JSONSchemaProps) -> Self {
-        let required = schema.required.as_deref().unwrap_or_default();
-        let length =
-            |bound: Option<i64>, none| bound.map_or(none, |bound| usize::try_from(bound).unwrap_or(none));
+    pub fn of(schema: &OpenApi) -> Self {
         let bit = |name: &String| {
-            required.iter().position(|required| required == name).map_or(0, |index| 1 << index)
+            schema.required.iter().position(|required| required == name).map_or(0, |index| 1 << index)
         };
-        let property = |(name, schema): (&String, &JSONSchemaProps)| Property {
+        let property = |(name, schema): (&String, &Box<OpenApi>)| Property {
             name: name.as_str().into(),
             required: bit(name),
             node: Self::of(schema),
         };
-        let properties: Box<[_]> = schema.properties.iter().flatten().map(property).collect();
+        let properties: Box<[_]> = schema.properties.iter().map(property).collect();
         let type_ = Type::of(schema);
-        let is_free = schema.enum_.is_none() && schema.format.is_none();
+        let is_free = schema.options.is_none() && schema.format.is_none();
         let takes_text = matches!(type_, Type::Text | Type::IntegerOrText);
         Self {
             type_,
-            nullable: nullable(schema),
-            open: schema.x_kubernetes_preserve_unknown_fields == Some(true),
+            nullable: schema.nullable,
+            open: schema.preserves_unknown_fields,
             required: properties.iter().fold(0, |all, property| all | property.required),
             properties,
-            values: values(schema).map(|values| Box::new(Self::of(values))),
-            items: items(schema).map(|items| Box::new(Self::of(items))),
-            key: list_key(schema).map(Into::into),
-            most: length(schema.max_items.or(schema.max_properties), usize::MAX),
-            lengths: (length(schema.min_length, 0), length(schema.max_length, usize::MAX)),
+            values: schema.values.as_deref().map(|values| Box::new(Self::of(values))),
+            items: schema.items.as_deref().map(|items| Box::new(Self::of(items))),
+            key: schema.list_key().map(Into::into),
+            most: schema.max_items.or(schema.max_properties).unwrap_or(usize::MAX),
+            lengths: (schema.min_length.unwrap_or(0), schema.max_length.unwrap_or(usize::MAX)),
             takes_any_text: takes_text && is_free && schema.min_length.is_none_or(|least| least <= 1),
             bounds: (schema.minimum.unwrap_or(f64::MIN), schema.maximum.unwrap_or(f64::MAX)),
             format: match schema.format.as_deref() {
@@ -95,10 +91,7 @@ impl SchemaNode {
                 Some("int32") => Some(NumberFormat::Int32),
                 _ => None,
             },
-            options: schema
-                .enum_
-                .as_ref()
-                .map(|options| options.iter().map(|option| option.0.clone()).collect()),
+            options: schema.options.as_deref().map(Into::into),
         }
     }
 
@@ -176,14 +169,14 @@ impl SchemaNode {
 
 impl Type {
     /// Converts a schema. Unsupported types are ignored; a test checks that there are none.
-    fn of(schema: &JSONSchemaProps) -> Self {
+    fn of(schema: &OpenApi) -> Self {
         match schema.type_.as_deref() {
             Some("object") => Self::Object,
             Some("array") => Self::List,
             Some("string") => Self::Text,
             Some("integer") => Self::Integer,
             Some("boolean") => Self::Boolean,
-            _ if schema.x_kubernetes_int_or_string == Some(true) => Self::IntegerOrText,
+            _ if schema.int_or_string => Self::IntegerOrText,
             _ => Self::Any,
         }
     }

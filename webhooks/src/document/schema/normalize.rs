@@ -1,24 +1,25 @@
 //! Normalizes objects like the API server, before they are checked.
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::JSONSchemaProps;
 use serde_json::Value;
 
 use crate::document::path::FieldPath;
-use crate::document::schema::openapi::{items, nullable, property};
+use crate::document::schema::openapi::OpenApi;
 
 /// Removes null from fields that must not be null, and converts whole numbers to integers.
-pub(crate) fn normalize(schema: &JSONSchemaProps, value: &mut Value) {
+pub(crate) fn normalize(schema: &OpenApi, value: &mut Value) {
     match value {
         Value::Object(fields) => {
-            fields.retain(|name, value| !value.is_null() || property(schema, name).is_none_or(nullable));
+            fields.retain(|name, value| {
+                !value.is_null() || schema.property(name).is_none_or(|schema| schema.nullable)
+            });
             for (name, value) in fields {
-                if let Some(schema) = property(schema, name) {
+                if let Some(schema) = schema.property(name) {
                     normalize(schema, value);
                 }
             }
         }
         Value::Array(values) => {
-            if let Some(schema) = items(schema) {
+            if let Some(schema) = schema.items.as_deref() {
                 for value in values {
                     normalize(schema, value);
                 }
@@ -35,13 +36,13 @@ pub(crate) fn normalize(schema: &JSONSchemaProps, value: &mut Value) {
 
 /// Adds the paths of null fields that must not be null. The API server drops them when an object is created. But
 /// server-side apply keeps them, and the object is refused.
-pub(super) fn nulls(schema: &JSONSchemaProps, value: &Value, path: &FieldPath, found: &mut Vec<FieldPath>) {
+pub(super) fn nulls(schema: &OpenApi, value: &Value, path: &FieldPath, found: &mut Vec<FieldPath>) {
     match value {
         Value::Object(fields) => {
             for (name, value) in fields {
-                let Some(schema) = property(schema, name) else { continue };
+                let Some(schema) = schema.property(name) else { continue };
                 let path = path.clone().field(name);
-                if value.is_null() && !nullable(schema) {
+                if value.is_null() && !schema.nullable {
                     found.push(path);
                 } else {
                     nulls(schema, value, &path, found);
@@ -50,7 +51,7 @@ pub(super) fn nulls(schema: &JSONSchemaProps, value: &Value, path: &FieldPath, f
         }
         Value::Array(values) => {
             for (index, value) in values.iter().enumerate() {
-                if let Some(schema) = items(schema) {
+                if let Some(schema) = schema.items.as_deref() {
                     nulls(schema, value, &path.clone().item(index, ""), found);
                 }
             }

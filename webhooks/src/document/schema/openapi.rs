@@ -1,9 +1,10 @@
 //! Reads Kubernetes' OpenAPI schemas: fields, map values, list items and list keys.
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
-    JSONSchemaProps, JSONSchemaPropsOrArray, JSONSchemaPropsOrBool,
-};
+use std::collections::BTreeMap;
+
 use k8s_openapi::jiff::Timestamp;
+use serde::Deserialize;
+use serde_json::Value;
 
 /// Treatment of unknown fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,38 +15,53 @@ pub enum Strictness {
     Offline,
 }
 
-/// The schema of a field, map value or list item.
-pub(crate) fn child<'s>(schema: &'s JSONSchemaProps, name: &str) -> Option<&'s JSONSchemaProps> {
-    property(schema, name).or_else(|| items(schema))
+/// The keywords of a schema that admission reads. The type of `k8s_openapi` has all keywords, and would take 10 MB for
+/// the schemas of all kinds.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct OpenApi {
+    #[serde(rename = "type")]
+    pub type_: Option<String>,
+    pub format: Option<String>,
+    pub nullable: bool,
+    #[serde(rename = "enum")]
+    pub options: Option<Vec<Value>>,
+    /// In boxes, because a map reserves memory for eleven values.
+    pub properties: BTreeMap<String, Box<OpenApi>>,
+    pub required: Vec<String>,
+    /// The schema of a map's values.
+    #[serde(rename = "additionalProperties")]
+    pub values: Option<Box<OpenApi>>,
+    pub items: Option<Box<OpenApi>>,
+    pub max_items: Option<usize>,
+    pub max_properties: Option<usize>,
+    pub min_length: Option<usize>,
+    pub max_length: Option<usize>,
+    pub minimum: Option<f64>,
+    pub maximum: Option<f64>,
+    #[serde(rename = "x-kubernetes-int-or-string")]
+    pub int_or_string: bool,
+    #[serde(rename = "x-kubernetes-preserve-unknown-fields")]
+    pub preserves_unknown_fields: bool,
+    #[serde(rename = "x-kubernetes-list-map-keys")]
+    list_keys: Vec<String>,
 }
 
-pub(crate) fn property<'s>(schema: &'s JSONSchemaProps, name: &str) -> Option<&'s JSONSchemaProps> {
-    let named = schema.properties.as_ref().and_then(|properties| properties.get(name));
-    named.or_else(|| values(schema))
-}
-
-/// The schema of a map's values.
-pub(crate) fn values(schema: &JSONSchemaProps) -> Option<&JSONSchemaProps> {
-    match schema.additional_properties.as_ref()? {
-        JSONSchemaPropsOrBool::Schema(values) => Some(values),
-        JSONSchemaPropsOrBool::Bool(_) => None,
+impl OpenApi {
+    /// The schema of a field, map value or list item.
+    pub fn child(&self, name: &str) -> Option<&Self> {
+        self.property(name).or(self.items.as_deref())
     }
-}
 
-pub(crate) fn items(schema: &JSONSchemaProps) -> Option<&JSONSchemaProps> {
-    match schema.items.as_ref()? {
-        JSONSchemaPropsOrArray::Schema(items) => Some(items),
-        JSONSchemaPropsOrArray::Schemas(_) => None,
+    /// The schema of a field or map value.
+    pub fn property(&self, name: &str) -> Option<&Self> {
+        self.properties.get(name).or(self.values.as_ref()).map(Box::as_ref)
     }
-}
 
-/// The field that identifies the items of a list.
-pub(crate) fn list_key(schema: &JSONSchemaProps) -> Option<&str> {
-    schema.x_kubernetes_list_map_keys.as_ref().and_then(|keys| keys.first()).map(String::as_str)
-}
-
-pub(crate) fn nullable(schema: &JSONSchemaProps) -> bool {
-    schema.nullable == Some(true)
+    /// The field that identifies the items of a list.
+    pub fn list_key(&self) -> Option<&str> {
+        self.list_keys.first().map(String::as_str)
+    }
 }
 
 /// True if both the API server and the types accept a text as date-time.

@@ -5,16 +5,15 @@
 
 use std::collections::HashMap;
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::JSONSchemaProps;
 use serde_json::Value;
 
 use crate::document::path::{FieldPath, PathSet};
-use crate::document::schema::openapi::{items, list_key, property};
+use crate::document::schema::openapi::OpenApi;
 use crate::document::schema::violations::{Violation, ViolationOrigin, of_lists};
 
 /// Splits violations into new ones and those that the old object already had.
 pub(super) fn ratchet(
-    schema: &JSONSchemaProps,
+    schema: &OpenApi,
     violations: Vec<Violation>,
     new: &Value,
     old: &Value,
@@ -33,7 +32,7 @@ pub(super) fn ratchet(
 
 /// True if nothing has changed. Otherwise adds the unchanged parts to the set.
 fn is_unchanged(
-    schema: &JSONSchemaProps,
+    schema: &OpenApi,
     new: &Value,
     old: &Value,
     path: &FieldPath,
@@ -50,13 +49,13 @@ fn is_unchanged(
     match (new, old) {
         (Value::Object(new), Value::Object(old)) => {
             for (name, new) in new {
-                if let Some((schema, old)) = property(schema, name).zip(old.get(name)) {
+                if let Some((schema, old)) = schema.property(name).zip(old.get(name)) {
                     compare(schema, new, old, path.clone().field(name));
                 }
             }
         }
         (Value::Array(new), Value::Array(old)) => {
-            let Some((key, schema)) = list_key(schema).zip(items(schema)) else { return false };
+            let Some((key, schema)) = schema.list_key().zip(schema.items.as_deref()) else { return false };
             let key = |item: &'_ Value| item.get(key).and_then(Value::as_str).map(str::to_owned);
             let old: HashMap<String, &Value> =
                 old.iter().filter_map(|item| Some((key(item)?, item))).collect();

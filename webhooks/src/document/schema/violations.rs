@@ -10,12 +10,11 @@ use std::collections::hash_map::Entry;
 use jsonschema::error::{TypeKind, ValidationErrorKind};
 use jsonschema::paths::{Location, LocationSegment};
 use jsonschema::{ValidationError, Validator};
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::JSONSchemaProps;
 use serde_json::{Map, Value};
 
 use crate::document::path::FieldPath;
 use crate::document::schema::normalize::integer;
-use crate::document::schema::openapi::{items, list_key, property};
+use crate::document::schema::openapi::OpenApi;
 use crate::report::{self, Reason};
 
 /// Message for a field that does not exist in the schema.
@@ -50,17 +49,17 @@ pub enum ViolationOrigin {
 }
 
 /// Finds duplicate keys in lists.
-pub(super) fn of_lists(schema: &JSONSchemaProps, object: &Value) -> Vec<Violation> {
+pub(super) fn of_lists(schema: &OpenApi, object: &Value) -> Vec<Violation> {
     let mut found = Vec::new();
     repeated_keys(schema, object, &FieldPath::default(), &mut found);
     found
 }
 
-fn repeated_keys(schema: &JSONSchemaProps, value: &Value, path: &FieldPath, found: &mut Vec<Violation>) {
+fn repeated_keys(schema: &OpenApi, value: &Value, path: &FieldPath, found: &mut Vec<Violation>) {
     match value {
         Value::Object(fields) => {
             for (name, value) in fields {
-                if let Some(schema) = property(schema, name).filter(|_| value.is_object() || value.is_array())
+                if let Some(schema) = schema.property(name).filter(|_| value.is_object() || value.is_array())
                 {
                     repeated_keys(schema, value, &path.clone().field(name), found);
                 }
@@ -70,7 +69,7 @@ fn repeated_keys(schema: &JSONSchemaProps, value: &Value, path: &FieldPath, foun
             let mut seen = HashMap::new();
             for (index, value) in values.iter().enumerate() {
                 let item = || path.clone().item(index, name_of(value));
-                let key = list_key(schema).and_then(|key| Some((key, value.get(key)?.as_str()?)));
+                let key = schema.list_key().and_then(|key| Some((key, value.get(key)?.as_str()?)));
                 if let Some((field, key)) = key {
                     // The API server reports each duplicate key only once.
                     let times = seen.entry(key).or_insert(0);
@@ -85,7 +84,9 @@ fn repeated_keys(schema: &JSONSchemaProps, value: &Value, path: &FieldPath, foun
                         });
                     }
                 }
-                if let Some(schema) = items(schema).filter(|_| value.is_object() || value.is_array()) {
+                if let Some(schema) =
+                    schema.items.as_deref().filter(|_| value.is_object() || value.is_array())
+                {
                     repeated_keys(schema, value, &item(), found);
                 }
             }
