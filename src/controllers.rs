@@ -46,9 +46,9 @@ mod stores;
 mod stranded;
 mod superuser;
 mod topology;
-mod turns;
 mod volumes;
 mod wake;
+mod work_queue;
 
 pub use context::Context;
 pub use engine::{Caches, Dependencies, Engine};

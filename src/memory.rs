@@ -201,9 +201,8 @@ mod tests {
     }
 
     /// Files that may use other locks: they guard a map that follows a watch, or nothing that outlives a call.
-    const OTHERS: [&str; 6] = [
+    const OTHERS: [&str; 5] = [
         "src/controllers/failover.rs",
-        "src/controllers/turns.rs",
         "src/memory.rs",
         "src/observe.rs",
         "src/observe/cluster_index.rs",

@@ -20,7 +20,8 @@ use std::hash::Hash;
 use std::sync::Arc;
 
 use compact_str::CompactString;
-use multigres_crds::kind::ChildKind;
+use kube::{Resource, ResourceExt};
+use multigres_crds::kind::{ChildKind, StoredObject};
 use multigres_crds::labels;
 use multigres_crds::v1alpha1::StringMap;
 use parking_lot::{RwLock, RwLockReadGuard};
@@ -52,6 +53,11 @@ impl ObjectKey {
     /// The key of an object.
     pub fn new(kind: &str, namespace: &str, name: &str) -> Self {
         Self { kind: kind.into(), namespace: namespace.into(), name: name.into() }
+    }
+
+    /// The key of a typed object.
+    pub fn of<K: Resource<DynamicType = ()>>(object: &K) -> Self {
+        Self::new(&K::kind(&()), object.namespace_str(), &object.name_any())
     }
 }
 

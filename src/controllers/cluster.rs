@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::runtime::controller::Action;
 use kube::runtime::reflector::ObjectRef;
 use kube::runtime::watcher::Event;
 use kube::{Resource, ResourceExt};
@@ -29,7 +28,7 @@ use crate::reason::Reason;
 use crate::status::{ClusterView, Trouble, cluster_status, conditions};
 
 impl Controlled for MultigresCluster {
-    async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Action, Error> {
+    async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
         reconcile(self, cx).await
     }
 
@@ -39,11 +38,11 @@ impl Controlled for MultigresCluster {
 }
 
 /// Reconciles the children of a cluster, and writes its status.
-async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<Action, Error> {
+async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
     let uid = cluster.uid().unwrap_or_default();
     if cluster.metadata.deletion_timestamp.is_some() {
         // Garbage collection deletes the children, also without the operator.
-        return Ok(Action::await_change());
+        return Ok(None);
     }
     let mut children = resolve::children(&cluster);
     let bring_up_ends =
@@ -75,7 +74,7 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<A
     // Changes of an external etcd trigger no reconciliation, so it is polled.
     let external_poll = (!view.topology_managed).then_some(POLL_INTERVAL);
     let next_poll = [external_poll, bring_up_ends, status_delay].into_iter().flatten().min();
-    Ok(cx.next_reconciliation(Kind::Cluster, &uid, &troubles, next_poll))
+    Ok(Some(cx.next_reconciliation(Kind::Cluster, &uid, &troubles, next_poll)))
 }
 
 fn paused(cluster: &MultigresCluster) -> bool {
@@ -287,10 +286,8 @@ impl ExistingChildren<'_> {
     fn cached<K: StoredKind + Clone>(&self, child: &K) -> Option<K> {
         find(self.stores.of::<K>(), Some(child)).or_else(|| {
             let mut created = child.clone();
-            let namespace = created.namespace().unwrap_or_default();
-            let key = ObjectKey::new(K::KIND.as_str(), &namespace, &created.name_any());
             created.meta_mut().generation = Some(1);
-            self.uncached.contains(&key).then_some(created)
+            self.uncached.contains(&ObjectKey::of(child)).then_some(created)
         })
     }
 }

@@ -5,7 +5,6 @@ use std::time::{Duration, SystemTime};
 
 use kube::Client;
 use kube::api::{Api, ApiResource, Patch, PatchParams};
-use kube::runtime::controller::Action;
 use kube::{Resource, ResourceExt};
 use multigres_certs::PeerSecrets;
 use multigres_crds::kind::{Kind, StoredObject};
@@ -229,20 +228,20 @@ impl Context {
         before["conditions"].is_null() && self.statuses.is_new_child(child) && is_starting(status)
     }
 
-    /// Schedules the next reconciliation: a retry after problems, which are counted, and the next poll otherwise.
+    /// Time until the next reconciliation: a retry after problems, which are counted, and the next poll otherwise.
     pub fn next_reconciliation(
         &self,
         kind: Kind,
         uid: &str,
         troubles: &[Trouble],
         next_poll: Option<Duration>,
-    ) -> Action {
+    ) -> Duration {
         let Some(trouble) = troubles.first() else {
             self.failures.reset(uid);
-            return Action::requeue(next_poll.unwrap_or(RESYNC_INTERVAL));
+            return next_poll.unwrap_or(RESYNC_INTERVAL);
         };
         self.metrics.failed(kind.as_str(), trouble.reason.as_str());
-        Action::requeue(retry(self.failures.backoff(uid), next_poll))
+        retry(self.failures.backoff(uid), next_poll)
     }
 }
 

@@ -93,7 +93,7 @@ pub struct Engine {
 }
 
 /// Starts the controller of a kind.
-type Start = Box<dyn FnOnce(Lifecycle, Arc<Context>) -> BoxFuture<'static, ()> + Send>;
+type Start = Box<dyn FnOnce(Lifecycle, Arc<Context>) -> BoxFuture<'static, Result<(), JoinError>> + Send>;
 
 /// The watches of an engine while they are being created.
 struct Watches<'a> {
@@ -259,13 +259,13 @@ impl Engine {
             biased;
             () = finish.cancelled() => {}
             // If a controller panics, the process ends, so that the kind is not silently left without a controller.
-            Some(ended) = controllers.join_next() => return Err(unexpected_end("a controller", ended)),
+            Some(ended) = controllers.join_next() => return Err(unexpected_end("a controller", ended.flatten())),
             Some(ended) = watches.join_next() => return Err(unexpected_end("a watch", ended)),
         }
         self.context.rewinds.close();
         let controllers = async {
             while let Some(ended) = controllers.join_next().await {
-                ended.context("a controller")?;
+                ended.flatten().context("a controller")?;
             }
             anyhow::Ok(())
         };

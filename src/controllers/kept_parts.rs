@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::{Resource, ResourceExt};
-use multigres_crds::kind::{ChildKind, StoredObject};
+use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{self, Children};
 use multigres_crds::v1alpha1::{
     MultiCell, MultiCellSpec, MultiOrch, MultiShard, MultiShardSpec, MultigresCluster,
@@ -42,7 +42,7 @@ pub fn keep(cluster: &MultigresCluster, stores: &Stores, children: &mut Children
             if let Some(wanted) = children.shards.iter_mut().find(has_same_name) {
                 keep_pools(wanted, &shard, &mut kept);
             } else {
-                kept.children.insert(key(&shard));
+                kept.children.insert(ObjectKey::of(&shard));
                 keep_database(children.orch.as_mut(), &shard);
                 let spec = MultiShardSpec { paused, ..shard.spec.clone() };
                 children.shards.push(MultiShard { metadata: desired(&shard), spec, status: None });
@@ -57,7 +57,7 @@ pub fn keep(cluster: &MultigresCluster, stores: &Stores, children: &mut Children
             {
                 continue;
             }
-            kept.children.insert(key(&cell));
+            kept.children.insert(ObjectKey::of(&cell));
             keep_cell(children.orch.as_mut(), orch.as_ref(), &cell.spec.cell);
             let spec = MultiCellSpec { paused, ..cell.spec.clone() };
             children.cells.push(MultiCell { metadata: desired(&cell), spec, status: None });
@@ -85,10 +85,6 @@ pub fn trouble(kept: &Kept) -> Option<Trouble> {
 /// True if a cell has instances. A cell is protected only because of them.
 fn is_used(cell: &str, shards: &[MultiShard]) -> bool {
     shards.iter().flat_map(|shard| &shard.spec.pools).any(|pool| pool.cell == cell)
-}
-
-fn key<K: Resource<DynamicType = ()>>(child: &K) -> ObjectKey {
-    ObjectKey::new(&K::kind(&()), child.namespace_str(), &child.name_any())
 }
 
 /// The metadata with which a child is created: its name, and the labels that the operator sets.
@@ -201,8 +197,8 @@ mod tests {
             cluster.spec.cells.templates.pop();
         };
         let (all, after) = kept(remove_all);
-        let shards = before.shards.iter().map(key);
-        let expected: BTreeSet<ObjectKey> = shards.chain(before.cells.last().map(key)).collect();
+        let shards = before.shards.iter().map(ObjectKey::of);
+        let expected: BTreeSet<ObjectKey> = shards.chain(before.cells.last().map(ObjectKey::of)).collect();
         assert!(expected.len() >= 2);
         assert_eq!(all.children, expected);
         assert_eq!(after.orch.map(|orch| orch.spec), orch, "orchestrators run where and for what they did");

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use kube::runtime::controller::Action;
 use multigres_crds::kind::StoredObject;
 
 use super::child::{Child, Observation, Prepared, StatusParts};
@@ -23,13 +22,13 @@ use crate::status::{Circumstances, ConditionState, Survey, Trouble, child_condit
 use crate::topology::RecordWrite;
 
 impl<K: Child> Controlled for K {
-    async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Action, Error> {
+    async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
         reconcile(self, cx).await
     }
 }
 
 /// Reconciles a child: its objects, its topology record, its pods, and finally its status.
-async fn reconcile<K: Child>(child: Arc<K>, cx: Arc<Context>) -> Result<Action, Error> {
+async fn reconcile<K: Child>(child: Arc<K>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
     let uid = child.uid_str();
     if child.meta().deletion_timestamp.is_some() {
         // Garbage collection deletes the objects, also without the operator.
@@ -50,9 +49,10 @@ async fn reconcile<K: Child>(child: Arc<K>, cx: Arc<Context>) -> Result<Action, 
     survey.missing.retain(|key| !uncached.contains(key));
     let mut observation = child.observe(&cx, &plan).await;
     renewal::observe_internal(child.as_ref(), &cx, &mut observation).await;
-    let next_poll = observation.next_poll;
+    let poll = observation.next_poll;
     let status_delay = write_status(child.as_ref(), &cx, &survey, observation, &troubles, &immutable).await?;
-    Ok(cx.next_reconciliation(K::KIND, uid, &troubles, next_poll.into_iter().chain(status_delay).min()))
+    let next_poll = [poll, status_delay].into_iter().flatten().min();
+    Ok(Some(cx.next_reconciliation(K::KIND, uid, &troubles, next_poll)))
 }
 
 /// Reconciles the objects of a child. If one fails, only the objects that depend on it are held back.
@@ -92,15 +92,15 @@ fn makes_pods(key: &ObjectKey) -> bool {
 
 /// Removes the topology record and the finalizer of a child that is being deleted. Garbage collection deletes its
 /// objects, also without the operator.
-async fn finalize<K: Child>(child: &K, cx: &Context) -> Result<Action, Error> {
+async fn finalize<K: Child>(child: &K, cx: &Context) -> Result<Option<Duration>, Error> {
     match records::finalize(child, cx).await {
-        Finalization::Done => Ok(Action::await_change()),
-        Finalization::Again => Ok(Action::requeue(records::RETRY_INTERVAL)),
+        Finalization::Done => Ok(None),
+        Finalization::Again => Ok(Some(records::RETRY_INTERVAL)),
         Finalization::Waits(trouble) => {
             let manifests = child.build(&cx.environment);
             let survey = Survey::of(&manifests, |key| cx.objects.get(key));
             write_status(child, cx, &survey, Observation::default(), &[trouble], &[]).await?;
-            Ok(Action::requeue(records::RETRY_INTERVAL))
+            Ok(Some(records::RETRY_INTERVAL))
         }
     }
 }

@@ -14,10 +14,11 @@ use tokio_util::sync::CancellationToken;
 
 use crate::memory::PerObject;
 use crate::metrics::QueuedObject;
+use crate::observe::ObjectKey;
 
 /// Triggers the reconciliation of objects of a kind. While this process does not lead, it does nothing.
 pub struct Waker<K: Resource<DynamicType = ()> + 'static> {
-    sender: UnboundedSender<ObjectRef<K>>,
+    sender: UnboundedSender<ObjectKey>,
     leading: CancellationToken,
     store: Store<K>,
     queue: PerObject<QueuedObject>,
@@ -37,7 +38,7 @@ impl<K: HasKind + Clone + 'static> Waker<K> {
         leading: &CancellationToken,
         store: Store<K>,
         queue: PerObject<QueuedObject>,
-    ) -> (Self, UnboundedReceiver<ObjectRef<K>>) {
+    ) -> (Self, UnboundedReceiver<ObjectKey>) {
         let (sender, receiver) = unbounded();
         (Self { sender, leading: leading.clone(), store, queue }, receiver)
     }
@@ -50,13 +51,14 @@ impl<K: HasKind + Clone + 'static> Waker<K> {
         if let Some(existing) = self.store.get(&object) {
             self.queue.enqueue(K::KIND, existing.uid_str());
         }
+        let key = ObjectKey::new(K::KIND.as_str(), &object.namespace.unwrap_or_default(), &object.name);
         // When the operator stops, the receiver no longer exists.
-        let _ = self.sender.unbounded_send(object);
+        let _ = self.sender.unbounded_send(key);
     }
 
     /// A waker without objects.
     #[cfg(test)]
-    pub fn for_tests(leading: &CancellationToken) -> (Self, UnboundedReceiver<ObjectRef<K>>) {
+    pub fn for_tests(leading: &CancellationToken) -> (Self, UnboundedReceiver<ObjectKey>) {
         let queue = PerObject::new(&crate::memory::Memories::default(), "queue");
         Self::new(leading, kube::runtime::reflector::store().0, queue)
     }

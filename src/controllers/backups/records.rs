@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::api::{Api, Patch, PatchParams};
-use kube::runtime::controller::Action;
 use kube::runtime::reflector::ObjectRef;
 use kube::{Client, Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
@@ -129,12 +128,12 @@ fn of_database(stores: &Stores, record: &MultigresBackup) -> Vec<Arc<MultiShard>
 
 impl Controlled for MultigresBackup {
     /// Triggers the controllers of the shards, which take the backups, and reports their state.
-    async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Action, Error> {
+    async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
         cx.backups.note_record(&self);
         let has_ended = self.status.as_ref().is_some_and(MultigresBackupStatus::has_ended);
         let shards = of_database(&cx.stores, &self);
         if has_ended || self.metadata.deletion_timestamp.is_some() {
-            return Ok(Action::await_change());
+            return Ok(None);
         }
         for shard in &shards {
             cx.stores.shards.waker.wake(ObjectRef::from_obj(shard.as_ref()));
@@ -144,7 +143,7 @@ impl Controlled for MultigresBackup {
         let reference = ObjectRef::from_obj(self.as_ref());
         let uid = self.uid_str();
         Records::of(&cx).update(&reference, uid, wait.as_ref(), |_| {}).await?;
-        Ok(Action::requeue(RECONCILE_INTERVAL))
+        Ok(Some(RECONCILE_INTERVAL))
     }
 }
 

@@ -77,6 +77,7 @@ mod tests {
     use tokio_util::sync::CancellationToken;
 
     use super::*;
+    use crate::observe::ObjectKey;
 
     #[test]
     fn each_change_of_the_primary_is_reported_once() {
@@ -106,9 +107,8 @@ mod tests {
         let (waker, mut woken) = Waker::for_tests(&leading);
         leading.cancel();
         let failovers = Arc::new(Failovers::new(&Memories::default(), waker));
-        let shard = ObjectRef::new("shard").within("ns");
         let leader = Leader {
-            shard: shard.clone(),
+            shard: ObjectRef::new("shard").within("ns"),
             shard_uid: "s".to_owned(),
             cell: "a".to_owned(),
             term: None,
@@ -122,6 +122,6 @@ mod tests {
         });
         assert!(task.await.unwrap_err().is_panic());
         assert!(!failovers.under_way.contains("s"));
-        assert_eq!(woken.next().await, Some(shard));
+        assert_eq!(woken.next().await, Some(ObjectKey::new("MultiShard", "ns", "shard")));
     }
 }

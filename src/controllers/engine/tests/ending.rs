@@ -90,6 +90,7 @@ async fn the_engine_waits_for_rewinds_and_controllers_until_a_timeout() {
             let work = async move {
                 lifecycle.shutdown.cancelled().await;
                 sleep(work).await;
+                Ok(())
             };
             work.boxed()
         };
