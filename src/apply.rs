@@ -12,6 +12,7 @@ mod patches;
 mod requests;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::time::Duration;
 
 use kube::Client;
 use kube::api::{
@@ -19,9 +20,10 @@ use kube::api::{
 };
 use multigres_crds::labels;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use crate::build::{Manifest, Ownership};
-use crate::memory::Memories;
+use crate::memory::{Memories, PerObject};
 use crate::observe::{ObjectKey, Observed, content};
 use comparisons::{Comparisons, Digests};
 pub use drift::{Drift, are_equivalent};
@@ -31,6 +33,9 @@ use requests::raw;
 
 /// The field manager of everything that the operator applies.
 pub const MANAGER: &str = "multigres-operator";
+
+/// Time in which a watch is expected to report a new object. Until then, the object is not looked up.
+pub const CACHE_DELAY: Duration = Duration::from_secs(5);
 
 /// Parameters of a patch by the operator that is not an apply.
 pub fn patch_params() -> PatchParams {
@@ -139,6 +144,8 @@ pub struct Applier {
     reverted: Comparisons,
     /// States that are equivalent.
     verified: Comparisons,
+    /// Time at which each owner last created an object, unless it has lost one since.
+    created: PerObject<Instant>,
 }
 
 impl Applier {
@@ -148,6 +155,7 @@ impl Applier {
             client,
             reverted: Comparisons::new(memories, "stubborn"),
             verified: Comparisons::new(memories, "verified"),
+            created: PerObject::new(memories, "creations"),
         }
     }
 
@@ -175,6 +183,7 @@ impl Applier {
         match self.get_or_create(&object.api, &object.key, &desired, is_new).await? {
             Found::Created(created) => {
                 self.remember_equal(&object, &created);
+                self.created.insert(&owner.uid, Instant::now());
                 Ok(Applied { outcome: Outcome::Created, immutable: Vec::new() })
             }
             Found::Live(live) => {
@@ -334,6 +343,21 @@ impl Applier {
     /// True if an object has not changed since it was last applied for this owner.
     pub fn is_unchanged(&self, owner_uid: &str, key: &ObjectKey, seen: &Observed) -> bool {
         self.verified.get(owner_uid, key).is_some_and(|verified| verified.live == seen.content)
+    }
+
+    /// True if an object that the caches lack was most likely just created from this manifest. The caller must check
+    /// again after [`CACHE_DELAY`].
+    pub fn is_just_created(&self, manifest: &Manifest, owner_uid: &str) -> bool {
+        self.created.get(owner_uid).is_some_and(|time| time.elapsed() < CACHE_DELAY)
+            && self
+                .verified
+                .get(owner_uid, &manifest.key())
+                .is_some_and(|verified| verified.desired == digest(manifest))
+    }
+
+    /// Records that an owner has lost an object, so that it is recreated at once.
+    pub fn record_loss(&self, owner_uid: &str) {
+        self.created.remove(owner_uid);
     }
 
     /// Forgets the objects that their owner no longer wants. Without this, they would be remembered as long as the

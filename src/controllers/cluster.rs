@@ -17,7 +17,7 @@ use multigres_webhooks::knowledge::footprint::{Conflict, Neighbor};
 use super::bring_up;
 use super::context::{Context, Error};
 use super::controller::Controlled;
-use super::intervals::POLL_INTERVAL;
+use super::intervals::{POLL_INTERVAL, cache_poll};
 use super::objects::apply;
 use super::stores::{StoredKind, Stores, find};
 use super::{internal_tls, kept_parts, records, stalled, topology};
@@ -73,7 +73,8 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     let status_delay = write_status(&cluster, &cx, &view).await?;
     // Changes of an external etcd trigger no reconciliation, so it is polled.
     let external_poll = (!view.topology_managed).then_some(POLL_INTERVAL);
-    let next_poll = [external_poll, bring_up_ends, status_delay].into_iter().flatten().min();
+    let next_poll =
+        [external_poll, bring_up_ends, status_delay, cache_poll(&uncached)].into_iter().flatten().min();
     Ok(Some(cx.next_reconciliation(Kind::Cluster, &uid, &troubles, next_poll)))
 }
 

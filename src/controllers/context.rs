@@ -150,6 +150,9 @@ impl Context {
         let Some(before) = &change.before else { return };
         if change.after.as_ref().is_none_or(|after| after.uid != before.uid) {
             self.memories.forget(&before.uid);
+            if let Some(owner) = &before.owner {
+                self.applier.record_loss(&owner.uid);
+            }
         }
     }
 

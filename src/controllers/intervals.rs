@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use crate::apply::CACHE_DELAY;
+use crate::observe::ObjectKey;
+
 /// Interval at which the controllers poll facts that no watch reports, such as the roles of instances.
 pub const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -17,6 +20,11 @@ pub fn fast_poll(without_primary: Duration) -> Duration {
 /// Interval at which unchanged objects are reconciled. This is only a precaution, because watches report every
 /// change. It causes no writes.
 pub const RESYNC_INTERVAL: Duration = Duration::from_mins(10);
+
+/// Time after which objects are looked up if they were created, but their watch has not reported them.
+pub fn cache_poll(uncached: &[ObjectKey]) -> Option<Duration> {
+    (!uncached.is_empty()).then_some(CACHE_DELAY)
+}
 
 /// Time until a reconciliation with problems is repeated. A lasting problem must not delay the polls, except fast
 /// ones, which are slowed to [`POLL_INTERVAL`].

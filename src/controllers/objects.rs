@@ -49,6 +49,10 @@ where
         total += 1;
         let key = manifest.key();
         let seen = cx.objects.get(&key);
+        if seen.is_none() && cx.applier.is_just_created(manifest, &reference.uid) {
+            result.uncached.push(key);
+            continue;
+        }
         match cx.applier.ensure(manifest, &reference, seen.as_ref().into()).await {
             Ok(Applied { outcome, immutable }) => {
                 if immutable.is_empty() {

@@ -9,6 +9,7 @@ use multigres_crds::kind::StoredObject;
 use super::child::{Child, Observation, Prepared, StatusParts};
 use super::context::{Context, Error};
 use super::controller::Controlled;
+use super::intervals::cache_poll;
 use super::objects::{Application, apply, prune_objects};
 use super::plan::ChildPlan;
 use super::records::{self, Finalization};
@@ -51,7 +52,7 @@ async fn reconcile<K: Child>(child: Arc<K>, cx: Arc<Context>) -> Result<Option<D
     renewal::observe_internal(child.as_ref(), &cx, &mut observation).await;
     let poll = observation.next_poll;
     let status_delay = write_status(child.as_ref(), &cx, &survey, observation, &troubles, &immutable).await?;
-    let next_poll = [poll, status_delay].into_iter().flatten().min();
+    let next_poll = [poll, status_delay, cache_poll(&uncached)].into_iter().flatten().min();
     Ok(Some(cx.next_reconciliation(K::KIND, uid, &troubles, next_poll)))
 }
 

@@ -12,6 +12,7 @@ use crate::topology::Absent;
 mod broken;
 mod certificates;
 mod ending;
+mod new_objects;
 mod pod_monitors;
 mod server;
 mod topology;
