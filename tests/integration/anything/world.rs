@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use multigres_crds::resolve;
+use multigres_crds::v1alpha1::MultiShard;
+use multigres_operator::build::secrets;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
@@ -49,6 +52,8 @@ pub struct World {
     pub explained: BTreeSet<Key>,
     /// True if a stored spec has allowed the deletion of data.
     pub allows_deletion_of_data: bool,
+    /// Databases for which a stored spec has named a password Secret of the user.
+    own_passwords: BTreeSet<String>,
     /// True once a Secret was edited or deleted.
     edited_a_secret: bool,
     /// The steps so far, for the analysis of a failure.
@@ -63,6 +68,7 @@ impl World {
             rng: StdRng::seed_from_u64(seed),
             explained: BTreeSet::new(),
             allows_deletion_of_data: false,
+            own_passwords: BTreeSet::new(),
             edited_a_secret: false,
             log: Vec::new(),
         }
@@ -140,6 +146,8 @@ impl World {
         self.log.push(format!("{what}: {code} {message}"));
         if code < 300 {
             self.explained.extend(names(answer));
+            let with_own = shards(answer).into_iter().filter(|shard| !shard.spec.password.generated);
+            self.own_passwords.extend(with_own.map(|shard| shard.spec.database));
             let policy = &answer["spec"]["persistentVolumeClaimRetentionPolicy"];
             self.allows_deletion_of_data |= policy.to_string().contains("\"Delete\"");
         }
@@ -170,11 +178,32 @@ impl World {
                 .unwrap();
         self.explained.extend(stored.iter().flat_map(names));
         self.log.push(format!("stored: {}", stored.as_ref().unwrap_or_default()["spec"]));
+        if let Some(cluster) = &stored {
+            self.supply_passwords(cluster, requests).await;
+        }
         if self.edited_a_secret {
             trigger_reconciliation(requests, &self.namespace).await;
         }
         stored.map(|cluster| cluster["spec"].clone())
     }
+
+    /// Creates the password Secret of each database that no longer names the user's own, as `PasswordMissing` asks. The
+    /// operator generates no password for existing data.
+    async fn supply_passwords(&self, cluster: &Value, requests: &Requests) {
+        for shard in shards(cluster) {
+            if shard.spec.password.generated && self.own_passwords.contains(&shard.spec.database) {
+                let secret = secrets::password(&shard, "theUsersOwnPassword").body;
+                let at = format!("/api/v1/namespaces/{}/secrets", self.namespace);
+                let (code, answer) = requests.create(&at, &secret).await;
+                assert!(code == 201 || code == 409, "{answer}");
+            }
+        }
+    }
+}
+
+/// The shards of a stored cluster.
+fn shards(cluster: &Value) -> Vec<MultiShard> {
+    resolve::children(&serde_json::from_value(cluster.clone()).unwrap()).shards
 }
 
 /// Makes the operator look at the shards, so that it notices an edited Secret. It does not watch Secrets, but reads
