@@ -64,12 +64,13 @@ impl SchemaNode {
         let bit = |name: &String| {
             schema.required.iter().position(|required| required == name).map_or(0, |index| 1 << index)
         };
-        let property = |(name, schema): (&String, &Box<OpenApi>)| Property {
+        let property = |name: &String, schema: &OpenApi| Property {
             name: name.as_str().into(),
             required: bit(name),
             node: Self::of(schema),
         };
-        let properties: Box<[_]> = schema.properties.iter().map(property).collect();
+        let properties: Box<[_]> =
+            schema.properties.iter().map(|(name, schema)| property(name, schema)).collect();
         let type_ = Type::of(schema);
         let is_free = schema.options.is_none() && schema.format.is_none();
         let takes_text = matches!(type_, Type::Text | Type::IntegerOrText);
