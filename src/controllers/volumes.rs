@@ -73,31 +73,28 @@ fn capacity(claim: &Observed) -> Option<&Quantity> {
     claim.claim.as_ref()?.capacity.as_ref()
 }
 
-/// Grows the claims of a StatefulSet whose templates ask for more, and then deletes the StatefulSet without its
-/// pods, so that it is recreated. Also recreates it if class or access modes have changed, but only if no existing
-/// claim disagrees.
+/// Grows the claims of a StatefulSet whose templates have changed, and then deletes the StatefulSet without its pods,
+/// so that it is recreated. Existing claims keep their class, their access modes and a larger size, like retained ones.
 async fn grow_set(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
     let sets: Api<StatefulSet> = Api::namespaced(cx.client.clone(), &manifest.namespace);
     let Some(live) = sets.get_opt(&manifest.name).await.map_err(|error| unreachable(manifest, &error))?
     else {
         return Ok(false);
     };
-    let changes = changes(manifest, &live);
-    if changes.is_empty() {
+    let changed = changed_templates(manifest, &live);
+    if changed.is_empty() {
         return Ok(false);
     }
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), &manifest.namespace);
     let selector = selector(manifest);
     let found = claims.list(&ListParams::default().labels(&selector)).await;
     let found = found.map_err(|error| unreachable(manifest, &error))?;
-    // Class and access modes of a claim are immutable. If an existing claim disagrees, the old templates stay.
-    if !changes.iter().all(|change| found.iter().all(|claim| change.accepts(claim))) {
-        return Ok(false);
-    }
-    for change in &changes {
-        let Some(storage) = &change.growth else { continue };
-        for claim in found.iter().filter(|claim| change.is_of(claim) && is_smaller(claim, storage)) {
-            request(&claims, claim, storage).await?;
+    for template in &changed {
+        let (Some(wanted), prefix) = (requested(template), prefix(manifest, template)) else { continue };
+        for claim in
+            found.iter().filter(|claim| is_of(&claim.name_any(), &prefix) && is_smaller(claim, &wanted))
+        {
+            request(&claims, claim, &wanted).await?;
         }
     }
     let waits = |message: String| Trouble::passing(Reason::AwaitingVolumeGrowth, message);
@@ -112,9 +109,10 @@ async fn grow_set(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
         propagation_policy: Some(PropagationPolicy::Orphan),
         ..DeleteParams::default()
     };
-    let kind = if changes.iter().any(|change| change.growth.is_some()) { "larger" } else { "other" };
     match sets.delete(&manifest.name, &params).await {
-        Ok(_) => Err(waits(format!("StatefulSet {} is being recreated for {kind} volumes", manifest.name))),
+        Ok(_) => {
+            Err(waits(format!("StatefulSet {} is being recreated with new claim templates", manifest.name)))
+        }
         Err(kube::Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(true),
         Err(error) => Err(unreachable(manifest, &error)),
     }
@@ -195,43 +193,18 @@ fn of_shard(shard: &MultiShard, cx: &Context) -> Vec<(ObjectKey, Observed)> {
     cx.objects.labeled(namespace, "PersistentVolumeClaim", &labels)
 }
 
-/// A change to the claims of one template.
-struct VolumeChange {
-    /// Prefix of the claims' names.
-    prefix: String,
-    /// The new size, if it is larger.
-    growth: Option<Quantity>,
-    /// Class and access modes of new claims, if they have changed.
-    settings: Option<FixedSettings>,
-}
-
-/// Immutable settings of a claim: its class and access modes.
-type FixedSettings = (Option<String>, Vec<String>);
-
-impl VolumeChange {
-    fn is_of(&self, claim: &PersistentVolumeClaim) -> bool {
-        is_of(&claim.name_any(), &self.prefix)
-    }
-
-    fn accepts(&self, claim: &PersistentVolumeClaim) -> bool {
-        !self.is_of(claim) || self.settings.as_ref().is_none_or(|settings| fixed_settings(claim) == *settings)
-    }
-}
-
-/// The templates of a StatefulSet that have changed. Empty if a template was added or removed.
-fn changes(manifest: &Manifest, live: &StatefulSet) -> Vec<VolumeChange> {
+/// The claim templates of a manifest that differ from those of its StatefulSet in size, class or access modes.
+fn changed_templates(manifest: &Manifest, live: &StatefulSet) -> Vec<PersistentVolumeClaim> {
     let current =
         live.spec.as_ref().and_then(|spec| spec.volume_claim_templates.as_deref()).unwrap_or_default();
-    let change = |wanted: &PersistentVolumeClaim| {
-        let existing = current.iter().find(|existing| existing.name_any() == wanted.name_any())?;
-        let growth = requested(wanted).filter(|size| is_smaller(existing, size));
-        let settings = Some(fixed_settings(wanted)).filter(|settings| *settings != fixed_settings(existing));
-        Some(VolumeChange { prefix: prefix(manifest, wanted), growth, settings })
-    };
-    let changes: Option<Vec<VolumeChange>> = manifest.claim_templates().iter().map(change).collect();
-    let mut changes = changes.unwrap_or_default();
-    changes.retain(|change| change.growth.is_some() || change.settings.is_some());
-    changes
+    let settings =
+        |claim: &PersistentVolumeClaim| (requested(claim).map(|size| size.value()), fixed_settings(claim));
+    let mut templates = manifest.claim_templates();
+    templates.retain(|wanted| {
+        let existing = current.iter().find(|existing| existing.name_any() == wanted.name_any());
+        existing.is_some_and(|existing| settings(existing) != settings(wanted))
+    });
+    templates
 }
 
 /// Prefix of the names of the claims that a StatefulSet creates from a template.
@@ -239,7 +212,8 @@ fn prefix(set: &Manifest, template: &PersistentVolumeClaim) -> String {
     format!("{}-{}-", template.name_any(), set.name)
 }
 
-fn fixed_settings(claim: &PersistentVolumeClaim) -> FixedSettings {
+/// Immutable settings of a claim: its class and access modes.
+fn fixed_settings(claim: &PersistentVolumeClaim) -> (Option<String>, Vec<String>) {
     let spec = claim.spec.as_ref();
     let mut modes = spec.and_then(|spec| spec.access_modes.clone()).unwrap_or_default();
     modes.sort_unstable();
@@ -328,43 +302,20 @@ mod tests {
         Manifest { resource, namespace: "ns".to_owned(), name, body, ownership }
     }
 
-    /// The change from one template to another.
-    fn change(was: &Value, is: Value) -> Option<VolumeChange> {
-        let live = serde_json::from_value(set(std::slice::from_ref(was))).unwrap();
-        let mut changes = changes(&manifest::<StatefulSet>(set(&[is])), &live);
-        assert!(changes.len() < 2);
-        changes.pop()
-    }
-
     #[test]
-    fn claims_grow_but_do_not_shrink() {
-        let of = |storage: &str| claim("data", storage, None, &["ReadWriteOnce"]);
-        let growth = |was: &str, is: &str| change(&of(was), of(is))?.growth;
-        assert_eq!(growth("10Gi", "20Gi"), Some("20Gi".into()));
-        assert_eq!(growth("10Gi", "10240Mi"), None);
-        assert_eq!(growth("10Gi", "9Gi"), None);
-        assert!(change(&of("10Gi"), claim("other", "20Gi", None, &[])).is_none(), "another template");
-    }
-
-    #[test]
-    fn a_template_changes_only_if_existing_claims_agree() {
-        let was = claim("data", "10Gi", None, &["ReadWriteOnce"]);
-        let fast = change(&was, claim("data", "10Gi", Some("fast"), &["ReadWriteOnce"])).unwrap();
-        let accepts = |change: &VolumeChange, name: &str, class: Option<&str>, modes: &[&str]| {
-            change.accepts(&serde_json::from_value(claim(name, "1Gi", class, modes)).unwrap())
-        };
-        assert_eq!(fast.growth, None);
-        assert!(accepts(&fast, "data-set-0", Some("fast"), &["ReadWriteOnce"]));
-        assert!(!accepts(&fast, "data-set-0", Some("slow"), &["ReadWriteOnce"]));
-        assert!(!accepts(&fast, "data-set-0", Some("fast"), &["ReadWriteMany"]));
-        // A claim of another set, or of none.
-        assert!(accepts(&fast, "data-set-a-0", Some("slow"), &["ReadWriteOnce"]));
-        // Every claim can grow, whatever its class and modes.
-        let larger = change(&was, claim("data", "20Gi", None, &["ReadWriteOnce"])).unwrap();
-        assert!(accepts(&larger, "data-set-0", Some("slow"), &["ReadWriteOnce"]));
-        // The order of access modes does not matter.
-        let modes = |modes: &[&str]| claim("data", "10Gi", None, modes);
-        assert!(change(&modes(&["a", "b"]), modes(&["b", "a"])).is_none());
+    fn a_template_changes_with_its_size_class_or_access_modes() {
+        let live = serde_json::from_value(set(&[claim("data", "10Gi", None, &["a", "b"])])).unwrap();
+        for (wanted, is_changed) in [
+            (claim("data", "10240Mi", None, &["b", "a"]), false),
+            (claim("data", "20Gi", None, &["a", "b"]), true),
+            (claim("data", "9Gi", None, &["a", "b"]), true),
+            (claim("data", "10Gi", Some("fast"), &["a", "b"]), true),
+            (claim("data", "10Gi", None, &["a"]), true),
+            (claim("other", "20Gi", None, &["a", "b"]), false),
+        ] {
+            let manifest = manifest::<StatefulSet>(set(std::slice::from_ref(&wanted)));
+            assert_eq!(changed_templates(&manifest, &live).len(), usize::from(is_changed), "{wanted}");
+        }
     }
 
     #[test]
