@@ -15,7 +15,9 @@ use crate::engine::view::View;
 use crate::knowledge::lookup::{Claim, Known, Lookup, StorageClass};
 use crate::report::{Reason, quote};
 use crate::rules::text::{count, table_group};
-use crate::rules::volumes::{Volume, Volumes, each_kept_volume, manages_databases, manages_topology};
+use crate::rules::volumes::{
+    Volume, Volumes, each_added_volume, each_kept_volume, manages_databases, manages_topology,
+};
 
 const ETCD_REPLICAS: Path<'static> = Path::new("spec.globalTopoServer.managedSpec.replicas");
 const REPLICAS: Path<'static> = Path::new("spec.replicas");
@@ -95,13 +97,8 @@ fn retained_data(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             tell(&format!("database {}", quote(name)), &claims);
         }
     }
-    let had_etcd = cx.old.as_ref().is_some_and(manages_topology);
     let mut differences = Vec::new();
-    cx.new.each_volume(&mut |_, volume| {
-        let is_kept = volume.database().map_or(had_etcd, |database| before.contains(database));
-        if is_kept {
-            return;
-        }
+    each_added_volume(cx, |volume| {
         let Known::Yes(claims) = volume.claims(cx.lookup, namespace, cluster) else { return };
         if volume.database().is_none() {
             tell("etcd", &claims);
@@ -358,6 +355,11 @@ mod tests {
             warnings(&of_class(json!("fast"), "30Gi"), &there("20Gi", "slow"))[1],
             "volume \"v\" keeps its class \"slow\", not \"fast\""
         );
+        // A pool that returns finds its claims, although its database has never left.
+        let without_pools = edited(small(), &[edit(SHORT, "/spec/pools", json!([]))]);
+        let returned =
+            found("W14", &of_class(json!("fast"), "30Gi"), Some(&without_pools), &there("20Gi", "slow"));
+        assert!(returned.iter().any(|warning| warning.contains("keeps its class")), "{returned:?}");
         assert!(found("W14", &small(), None, &Claims(Known::Yes(vec![]))).is_empty());
         assert!(found("W14", &small(), None, &Claims(Known::NotYet)).is_empty());
     }

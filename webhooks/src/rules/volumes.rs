@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use kube::api::ObjectMeta;
 use multigres_crds::kind::ChildKind;
@@ -209,6 +209,21 @@ pub(super) fn each_kept_volume(cx: &ClusterContext<'_>, f: impl FnMut(&KeptVolum
     let (namespace, cluster) =
         (namespace.as_deref().unwrap_or_default(), name.as_deref().unwrap_or_default());
     each_kept(&cx.new, old, ClaimOwner { namespace, cluster }, cx.lookup, f);
+}
+
+/// Calls `f` with each volume that the old cluster lacks. It may have claims from an earlier one.
+pub(super) fn each_added_volume(cx: &ClusterContext<'_>, mut f: impl FnMut(Volume<'_>)) {
+    let mut before = HashSet::new();
+    if let Some(old) = &cx.old {
+        old.each_volume(&mut |_, volume| {
+            before.insert(volume.identity);
+        });
+    }
+    cx.new.each_volume(&mut |_, volume| {
+        if !before.contains(&volume.identity) {
+            f(volume);
+        }
+    });
 }
 
 fn each_kept_volume_of_child(cx: &ChildContext<'_>, f: impl FnMut(&KeptVolume<'_>)) {
