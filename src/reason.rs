@@ -53,7 +53,7 @@ pub enum Reason {
     AwaitingBackup,
     /// A backup waits until pods of the shard have been replaced or removed, for half an hour at most.
     AwaitingRollout,
-    /// Volumes are being grown.
+    /// Volumes are being grown. A claim that is not bound grows once it is.
     AwaitingVolumeGrowth,
     /// An object of the same name is being deleted.
     AwaitingDeletion,
