@@ -7,7 +7,7 @@
 //! `ANYTHING_SEQUENCES=200` runs 200 sequences, and `ANYTHING_SEEDS=1f,2e` runs those with these seeds. `ROUND=12`
 //! sets the number of sequences in a round, and `PARALLEL=3` the number of rounds at the same time. Each round has its
 //! own control plane. `regressions.txt` contains the seeds of sequences that have failed before. `make test` runs only
-//! these, so its result does not depend on chance.
+//! the latest of these, so its result does not depend on chance.
 
 mod compare;
 mod drift;
@@ -49,6 +49,8 @@ const PATIENCE: Duration = Duration::from_mins(4);
 /// polls. Several such periods with writes may come first.
 const QUIET: Duration = Duration::from_secs(12);
 const WINDOWS: usize = 12;
+/// Number of the latest regressions that the short form runs. The long form begins with all of them.
+const SHORT: usize = 7;
 const REGRESSIONS: &str = include_str!("regressions.txt");
 
 #[tokio::test]
@@ -59,6 +61,8 @@ async fn anything_in_any_order_ends_in_the_state_of_a_fresh_apply() {
         seeds = named.split(',').map(seed).collect();
     } else if let Some(wanted) = asked {
         seeds.extend((seeds.len()..wanted).map(|_| rand::random::<u64>()));
+    } else {
+        seeds.drain(..seeds.len().saturating_sub(SHORT));
     }
     let rounds = Mutex::new(seeds.chunks(number("ROUND").unwrap_or(ROUND)).enumerate());
     let report = Mutex::new(Report::default());
