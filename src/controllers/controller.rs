@@ -68,9 +68,9 @@ pub async fn run<K: Controlled>(
         () = lifecycle.complete.cancelled() => {}
         () = lifecycle.shutdown.cancelled() => return Ok(()),
     }
-    let (scheduler, scheduled) = unbounded();
+    let (scheduler, requeued) = unbounded();
     let woken = woken.map(|message| ScheduleRequest { message, run_at: Instant::now() });
-    let mut due = pin!(debounced_scheduler(stream::select(woken, scheduled), DEBOUNCE));
+    let mut due = pin!(debounced_scheduler(stream::select(woken, requeued), DEBOUNCE));
     let mut controller = Controller::new(store, scheduler, context);
     // This replica has just become the leader, so it reconciles every object first.
     controller.add_all();

@@ -222,7 +222,7 @@ where
     move |event| {
         match event {
             Event::InitApply(object) if is_listed => {
-                writer.apply_watcher_event(&Event::Apply(object.clone()))
+                writer.apply_watcher_event(&Event::Apply(object.clone()));
             }
             Event::InitDone => is_listed = true,
             _ => {}
