@@ -206,8 +206,8 @@ fn shards(cluster: &Value) -> Vec<MultiShard> {
     resolve::children(&serde_json::from_value(cluster.clone()).unwrap()).shards
 }
 
-/// Makes the operator look at the shards, so that it notices an edited Secret. It does not watch Secrets, but reads
-/// them with each reconciliation, usually every ten seconds.
+/// Makes the operator look at the shards now, instead of at their next poll. A Secret that was both created and edited
+/// while its watch was dropped appears as a new one, which triggers no reconciliation.
 async fn trigger_reconciliation(requests: &Requests, namespace: &str) {
     for set in requests.list(STATEFUL_SETS, Some(namespace)).await {
         let at = path(STATEFUL_SETS, namespace, &text(&set["metadata"]["name"]));
