@@ -19,6 +19,9 @@ fn fields(kind: &str) -> &'static [&'static str] {
     }
 }
 
+/// The field with the StorageClass in the spec of a claim.
+const CLASS: &str = "storageClassName";
+
 /// The content of a ConfigMap or Secret. Somebody can make it immutable, which cannot be undone.
 const CONTENT: [&str; 2] = ["data", "binaryData"];
 
@@ -33,11 +36,22 @@ fn pin_content(desired: &mut Value, live: &Value) -> Vec<String> {
     different.into_iter().map(str::to_owned).collect()
 }
 
+/// Keeps the class of an existing claim if the manifest names none. Any class is right then, and it cannot be removed:
+/// a retained claim has that of an earlier spec, and Kubernetes adds the default class later if there was none.
+fn pin_class(desired: &mut Value, live: &Value) {
+    if let (None, Some(class)) = (desired["spec"].get(CLASS), live["spec"].get(CLASS)) {
+        desired["spec"][CLASS] = class.clone();
+    }
+}
+
 /// Returns the desired object with the existing values of immutable fields, and the fields in which these differ.
 pub fn pin(kind: &str, mut desired: Value, live: &Value) -> (Value, Vec<String>) {
     let mut different = Vec::new();
     if live["immutable"] == true {
         different.extend(pin_content(&mut desired, live));
+    }
+    if kind == "PersistentVolumeClaim" {
+        pin_class(&mut desired, live);
     }
     for pointer in fields(kind) {
         let (Some(wanted), Some(is)) = (desired.pointer(pointer), live.pointer(pointer)) else { continue };
@@ -75,6 +89,27 @@ mod tests {
                 assert!(Drift::between(&pinned, &live, MANAGER).is_none(), "{live}");
             } else {
                 assert_eq!(pinned, desired());
+            }
+        }
+    }
+
+    #[test]
+    fn a_claim_keeps_its_class() {
+        for (manager, operation) in [(MANAGER, "Apply"), ("kube-controller-manager", "Update")] {
+            let owned = json!({ "f:spec": { "f:storageClassName": {} } });
+            let live = json!({
+                "metadata": { "managedFields": [{ "manager": manager, "operation": operation, "fieldsV1": owned }] },
+                "spec": { CLASS: "fast" },
+            });
+            for (spec, different) in [
+                (json!({}), &[][..]),
+                (json!({ CLASS: "fast" }), &[]),
+                (json!({ CLASS: "slow" }), &["spec.storageClassName"]),
+                (json!({ CLASS: "" }), &["spec.storageClassName"]),
+            ] {
+                let (pinned, found) = pin("PersistentVolumeClaim", json!({ "spec": spec }), &live);
+                assert_eq!(found, different, "{spec}");
+                assert!(Drift::between(&pinned, &live, MANAGER).is_none(), "{manager}: {spec}");
             }
         }
     }
