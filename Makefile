@@ -9,7 +9,7 @@ NO_REAL_NODES := real nodes need root on Debian or a derivative, and the permiss
 OPERATOR := --package multigres-operator --features otlp
 
 # Checks the operator's requests in all tests against its permissions, and its logs for readable messages without passwords.
-CONDUCT := $(CARGO) test $(OPERATOR) --test conduct -- --ignored
+CONDUCT := $(CARGO) test $(OPERATOR) --test offline -- --ignored conduct::
 # Without real nodes, some permissions are not used.
 OF_A_WHOLE_RUN := every_granted_permission_is_used
 
@@ -42,7 +42,7 @@ lint: ## Check formatting and lints only
 e2e: export TESTBED_REAL = 1
 e2e: testbed-real ## Run all tests on real nodes, also long ones. ONLY=failover,hang selects some, UPDATE=1 writes their log to docs/e2e.md
 	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }
-	[ -n "$(ONLY)" ] || $(CARGO) test --package testbed --test node
+	[ -n "$(ONLY)" ] || $(CARGO) test --package testbed --test testbed node::
 	$(CARGO) test $(OPERATOR) --test e2e -- --include-ignored $(ONLY)
 
 upgrade: export TESTBED_REAL = 1
@@ -103,6 +103,6 @@ generate: ## Regenerate the committed files: messages, the chart, the CRDs, depl
 	UPDATE=1 $(CARGO) test --package proto
 	UPDATE=1 $(CARGO) test --package multigres-crds --lib generated_definitions
 	UPDATE=1 $(CARGO) test $(OPERATOR) --lib metrics::tests::the_documentation
-	UPDATE=1 $(CARGO) test $(OPERATOR) --test chart generated_files
+	UPDATE=1 $(CARGO) test $(OPERATOR) --test offline generated_files
 	UPDATE=1 $(CARGO) test $(OPERATOR) --test integration documentation
 	UPDATE=1 $(CARGO) test --package fuzz --test replay generated_entries

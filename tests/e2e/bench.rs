@@ -46,7 +46,7 @@ impl Bench {
         let operator = earlier_build().unwrap_or_else(|| PathBuf::from(OPERATOR));
         let mut images = Image::cluster();
         images.extend([Image::operator(operator.clone()), Image::versitygw()]);
-        // `tests/conduct.rs` reads these files.
+        // `tests/conduct/` reads these files.
         let evidence = Evidence::of(Path::new(concat!(env!("CARGO_TARGET_TMPDIR"), "/evidence")), "e2e")?;
         let audit_log = Some(evidence.log("audit"));
         let crds = serde_saphyr::from_multiple::<Value>(&output(&operator, &["crds"])?)?;
@@ -92,7 +92,7 @@ impl Bench {
         Ok(())
     }
 
-    /// Saves the logs of all pods for the checks in `tests/conduct.rs`, because they are deleted with the node.
+    /// Saves the logs of all pods for the checks in `tests/conduct/`, because they are deleted with the node.
     pub fn keep_logs(&self) -> io::Result<()> {
         for pod in files(&self.node.control_plane().dir().join("logs/pods"))? {
             let name = pod.file_name().unwrap_or_default().to_string_lossy();

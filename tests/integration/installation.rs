@@ -38,7 +38,7 @@ const SUPERVISION_INTERVAL: Duration = Duration::from_secs(1);
 /// Arguments that every test needs.
 const ARGUMENTS: [&str; 4] = ["--namespace", NAMESPACE, "--drain", "0s"];
 
-/// Logs for the checks in `tests/conduct.rs`.
+/// Logs for the checks in `tests/conduct/`.
 static EVIDENCE: LazyLock<Evidence> = LazyLock::new(|| {
     let root = concat!(env!("CARGO_TARGET_TMPDIR"), "/evidence");
     Evidence::of(Path::new(root), env!("CARGO_CRATE_NAME")).unwrap()

@@ -37,5 +37,6 @@ mod schedules;
 mod status;
 mod texts;
 mod time_limits;
+mod topology;
 mod turndown;
 mod webhook_configuration;

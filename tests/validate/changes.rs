@@ -1,6 +1,6 @@
 //! Comparison of manifests with their old versions.
 
-use crate::command::{BINARY, CONFIG, Directory, PROPOSAL, report};
+use super::command::{BINARY, CONFIG, Directory, PROPOSAL, report};
 
 #[test]
 fn a_change_is_checked_against_the_old_version() {

@@ -2,7 +2,7 @@
 
 use multigres_crds::defaults;
 
-use crate::command::Directory;
+use super::command::Directory;
 
 const README: &str = include_str!("../../README.md");
 const PRODUCTION: &str = include_str!("../../docs/production.md");

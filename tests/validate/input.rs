@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::command::{BINARY, CONFIG, Directory, PROPOSAL, broken, report};
+use super::command::{BINARY, CONFIG, Directory, PROPOSAL, broken, report};
 
 #[test]
 fn the_sample_is_valid_with_warnings() {

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 
 use serde_json::Value;
 
-use crate::command::{CommandResult, Directory, PROPOSAL, broken};
+use super::command::{CommandResult, Directory, PROPOSAL, broken};
 
 const MANUAL: &str = include_str!("../../docs/validate.md");
 const HOOKS: &str = include_str!("../../.pre-commit-hooks.yaml");

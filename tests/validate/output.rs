@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::command::{BINARY, CommandResult, Directory, PROPOSAL, broken};
+use super::command::{BINARY, CommandResult, Directory, PROPOSAL, broken};
 
 fn validate_as(output: &str) -> CommandResult {
     let directory = Directory::with(&[("clusters/a, b.yaml", &broken())]);

@@ -3,7 +3,7 @@
 use multigres_crds::kind::ChildKind;
 use serde_json::Value;
 
-use crate::command::{BINARY, CONFIG, Directory, PROPOSAL, broken};
+use super::command::{BINARY, CONFIG, Directory, PROPOSAL, broken};
 
 #[test]
 fn render_accepts_the_same_input_as_validate() {

@@ -1,8 +1,6 @@
 //! Tests of pods and claims on fake nodes.
 
-mod conditions;
-
-use conditions::{has_capacity, is_ready, phase};
+use crate::conditions::{has_capacity, is_ready, phase};
 use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim, Pod};
 use kube::ResourceExt;
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};

@@ -1,6 +1,5 @@
 //! Peers still accept each other after years of certificate renewals, although they notice renewals at different
 //! times. The tests use virtual time.
-#![allow(clippy::unwrap_used)]
 
 use std::collections::VecDeque;
 use std::sync::Arc;

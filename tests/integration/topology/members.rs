@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use testbed::ProcessGroup;
 use testbed::binaries::ETCD;
 
-use crate::access;
+use super::access;
 
 const PATIENCE: Duration = Duration::from_mins(2);
 const SIZE: usize = 3;

@@ -1,13 +1,11 @@
 //! All processes and files of a control plane disappear, however its owner ends.
 
-mod common;
-
 use std::io;
 use std::path::Path;
 use std::process::{Command, Output};
 
+use crate::common::{Owner, assert_all_end, assert_vanishes, hold, is_owner};
 use anyhow::Context;
-use common::{Owner, assert_all_end, assert_vanishes, hold, is_owner};
 use testbed::{ControlPlane, Options};
 
 #[tokio::test]
@@ -26,7 +24,7 @@ async fn dropping_a_control_plane_ends_its_processes() -> anyhow::Result<()> {
 
 #[test]
 fn killing_the_owner_ends_the_control_plane() -> anyhow::Result<()> {
-    let mut owner = Owner::of("own_a_control_plane")?;
+    let mut owner = Owner::of("processes::own_a_control_plane")?;
     let dir = owner.value_of("dir ")?;
     let pids: Vec<u32> = serde_json::from_str(&owner.value_of("pids ")?)?;
     let processes = hold(&pids)?;

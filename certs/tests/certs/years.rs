@@ -1,6 +1,5 @@
 //! Simulates years in which replicas of the operator replace their authorities, while replicas, Secrets and clocks
 //! fail.
-#![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashSet};

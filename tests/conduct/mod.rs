@@ -4,8 +4,6 @@
 //! Integration and end-to-end tests write audit logs and the operator's logs (`testbed::evidence`). These tests
 //! read them, so `make test` runs them last.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;

@@ -1,12 +1,8 @@
 //! The Helm chart and the committed manifests contain the same objects as the operator's own manifests. The
 //! workflows that publish them are valid.
-#![allow(clippy::unwrap_used, clippy::panic)]
 
-#[path = "chart/monitoring.rs"]
 mod monitoring;
-#[path = "chart/release.rs"]
 mod release;
-#[path = "chart/values.rs"]
 mod values;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,5 +1,4 @@
 //! Certificates that another program issues, such as cert-manager.
-#![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::time::{Duration, SystemTime};
 

@@ -1,7 +1,5 @@
 //! The topology client against a real etcd.
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "topology/members.rs"]
 mod members;
 
 use std::net::{Ipv4Addr, TcpListener};

@@ -1,7 +1,5 @@
 //! Tests of the proxy: it passes all requests, unless a fault is injected.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
-
 use std::path::Path;
 use std::time::Duration;
 

@@ -1,7 +1,5 @@
 //! Validation of whole clusters: it reports all new errors at once, in the order of the document.
 
-#![allow(clippy::unwrap_used, reason = "a test may")]
-
 use multigres_crds::v1alpha1::{MultiCell, MultigresCluster};
 use multigres_webhooks::document::decode;
 use multigres_webhooks::document::schema::Strictness;
@@ -13,8 +11,8 @@ use multigres_webhooks::rules::{RULES, WARNINGS};
 use serde_json::{Value, json};
 
 const SAMPLES: [&str; 2] = [
-    include_str!("../../tests/samples/proposal-cluster.yaml"),
-    include_str!("../../tests/samples/tablegroups-cluster.yaml"),
+    include_str!("../../../tests/samples/proposal-cluster.yaml"),
+    include_str!("../../../tests/samples/tablegroups-cluster.yaml"),
 ];
 
 fn sample() -> Value {

@@ -3,7 +3,6 @@
 //! `revision-1.jsonl` contains the samples and 200 generated clusters, each with digests of the pod templates that
 //! the operator built at commit 2c2692a, before revisions existed. Each later file contains the digests of the same
 //! clusters at one revision. It is written while this revision is the newest one, and never changes.
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 use std::collections::BTreeMap;
 use std::fmt::Write;

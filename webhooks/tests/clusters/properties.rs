@@ -1,7 +1,5 @@
 //! Properties that hold for every cluster.
 
-#![allow(clippy::unwrap_used, reason = "a test may")]
-
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -1,8 +1,5 @@
 //! Tests of real nodes and their faults.
 
-mod common;
-mod conditions;
-
 use std::fs;
 use std::iter::successors;
 use std::os::unix::fs::MetadataExt;
@@ -10,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Duration;
 
+use crate::common::{Owner, PATIENCE, assert_all_end, assert_vanishes, hold, is_owner};
+use crate::conditions::{has_capacity, is_ready, phase};
 use anyhow::Context;
-use common::{Owner, PATIENCE, assert_all_end, assert_vanishes, hold, is_owner};
-use conditions::{has_capacity, is_ready, phase};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, Service};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::ResourceExt;
@@ -306,7 +303,7 @@ fn killing_the_owner_ends_the_node() -> anyhow::Result<()> {
     if !node::is_wanted() {
         return Ok(());
     }
-    let mut owner = Owner::of("own_a_node")?;
+    let mut owner = Owner::of("node::own_a_node")?;
     let state = PathBuf::from(owner.value_of("dir ")?);
     let pids = processes(&state)?;
     let cgroups = cgroups(&pids)?;

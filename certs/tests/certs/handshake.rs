@@ -1,5 +1,4 @@
 //! Certificates of an authority, and their replacement, from the perspective of TLS clients.
-#![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
