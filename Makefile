@@ -5,13 +5,20 @@ REAL_NODES := $(shell [ -e /etc/debian_version ] && [ "$$(id -u)" = 0 ] && unsha
 
 NO_REAL_NODES := real nodes need root on Debian or a derivative, and the permission to create namespaces
 
-# The operator as in the image.
-OPERATOR := --package multigres-operator --features otlp
+# Every build selects the same packages and features, because another selection compiles the dependencies again. The
+# operator has the features of the image.
+SELECTION := --workspace --features multigres-operator/otlp
+CARGO_TEST := $(CARGO) test $(SELECTION)
+# Without a test program, cargo would leave out the features that tests add to the dependencies.
+CARGO_BUILD := $(CARGO) build $(SELECTION) --test testbed
+TESTBED := $(or $(CARGO_TARGET_DIR),target)/debug/testbed
 
-# Checks the operator's requests in all tests against its permissions, and its logs for readable messages without passwords.
-CONDUCT := $(CARGO) test $(OPERATOR) --test offline -- --ignored conduct::
-# Without real nodes, some permissions are not used.
-OF_A_WHOLE_RUN := every_granted_permission_is_used
+# Scripts from before shellcheck was a part of the lints. All others must pass it.
+UNCHECKED_SCRIPTS := $(addprefix src/build/,bucket_keys.sh check_bucket.sh hang.sh own_image/check.sh own_image/install.sh \
+	parameters/pg_ctl.sh pgpass.sh reload.sh restore.sh restore_wal.sh) tests/fuzz/fuzz.sh \
+	$(addprefix tests/testbed/src/,images/official.sh images/rootfs.sh namespaces.sh)
+SCRIPTS = $(filter-out $(UNCHECKED_SCRIPTS),$(patsubst ./%,%,$(shell \
+	find . \( -name .git -o -name target \) -prune -o -type f \( -name '*.sh' -o -path './.ci/*' \) -print)))
 
 .DEFAULT_GOAL := help
 
@@ -21,32 +28,46 @@ IMAGE ?= multigres-operator:$(VERSION)
 IMAGE_ARGS := --build-arg VERSION=$(VERSION) --build-arg COMMIT=$$(git rev-parse --short=12 HEAD 2>/dev/null) \
 	$(foreach name,BUILDER BASE PROFILE,$(if $($(name)),--build-arg $(name)=$($(name)))) $(IMAGE_FLAGS)
 
-.PHONY: image image-test help test lint fuzz e2e upgrade soak soak-anything soak-memory soak-roundtrip soak-node testbed testbed-real generate demo demo-down
+.PHONY: image image-test help test check lint format-check clippy shellcheck integration fuzz e2e upgrade soak soak-anything
+.PHONY: soak-memory soak-roundtrip soak-node testbed testbed-real testbed-program operator-program generate demo demo-down
 
 help: ## Show this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
 test: export TESTBED_REAL = $(REAL_NODES)
-test: lint testbed$(if $(REAL_NODES),-real) ## Check formatting and lints, and run all tests, on real nodes too if possible
+test: ## Check formatting and lints, and run all tests, on real nodes too if possible. Prints the minutes of each phase
 	@echo "fuzz: only the corpus is replayed here; make fuzz runs libFuzzer"
 	@[ -n "$(REAL_NODES)" ] || echo "e2e: skipped here: $(NO_REAL_NODES)"
-	rm -rf "$${CARGO_TARGET_DIR:-target}/tmp/evidence"
-	$(CARGO) test --workspace --features multigres-operator/otlp --lib --bins --tests --no-fail-fast
-	$(CONDUCT) $(if $(REAL_NODES),,--skip $(OF_A_WHOLE_RUN))
+	@tests/run.sh $(CARGO_TEST)
 
-lint: ## Check formatting and lints only
+check: format-check clippy ## Check formatting and clippy's lints, and run the unit tests. ONLY=rollout selects some
+	$(CARGO_TEST) --lib $(ONLY)
+
+lint: format-check clippy shellcheck ## Check formatting and lints only
+
+format-check:
 	$(CARGO) fmt --all --check
-	$(CARGO) clippy --workspace --features multigres-operator/otlp --all-targets -- -D warnings
 	! gofmt -l tests/testbed/gomod | grep .
 
+clippy:
+	$(CARGO) clippy $(SELECTION) --all-targets -- -D warnings
+
+shellcheck: testbed-program
+	"$$($(TESTBED) path shellcheck)" $(SCRIPTS)
+
+# These tests wait for much of their time, so more of them run at once than there are cores.
+integration: export RUST_TEST_THREADS ?= $(shell echo $$(($$(nproc) * 2)))
+integration: ## Run the tests against real API servers. ONLY=passwords selects those with this text in their names
+	$(CARGO_TEST) --test integration $(ONLY)
+
 e2e: export TESTBED_REAL = 1
-e2e: testbed-real ## Run all tests on real nodes, also long ones. ONLY=failover,hang selects some, UPDATE=1 writes their log to docs/e2e.md
+e2e: testbed-real ## Run all tests on real nodes, also long ones. ONLY=failover,hang selects some
 	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }
-	[ -n "$(ONLY)" ] || $(CARGO) test --package testbed --test testbed node::
-	$(CARGO) test $(OPERATOR) --test e2e -- --include-ignored $(ONLY)
+	[ -n "$(ONLY)" ] || $(CARGO_TEST) --test testbed -- --include-ignored node::
+	$(CARGO_TEST) --test e2e -- --include-ignored $(ONLY)
 
 upgrade: export TESTBED_REAL = 1
-upgrade: $(if $(FROM),testbed-real) ## Upgrade the operator from FROM=COMMIT to this version under a running database, and write docs/upgrade.md
+upgrade: $(if $(FROM),testbed-real) ## Upgrade the operator from FROM=COMMIT to this version under a running database
 	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }
 	@[ -n "$(FROM)" ] || { echo "name the commit to upgrade from: make upgrade FROM=COMMIT" >&2; exit 1; }
 	tests/e2e/upgrade.sh $(FROM)
@@ -56,33 +77,39 @@ soak: ## Repeat a scenario of the tests for a long time: ONLY=anything, memory o
 
 soak-roundtrip: export ROUNDTRIP ?= 5000
 soak-roundtrip: ## Send the objects of ROUNDTRIP=5000 random clusters to an API server
-	$(CARGO) test $(OPERATOR) --test integration -- --nocapture roundtrip
+	$(CARGO_TEST) --test integration -- --nocapture roundtrip
 
 soak-memory: export CLUSTERS ?= 2000
 soak-memory: ## Create and delete CLUSTERS=2000 clusters, and check that the controllers forget them
-	$(CARGO) test $(OPERATOR) --lib -- --nocapture nothing_is_remembered
+	$(CARGO_TEST) --lib -- --nocapture nothing_is_remembered
 
 soak-anything: export PARALLEL ?= 2
 soak-anything: ## Run SEQUENCES=200 random sequences of edits and faults, in rounds of ROUND=20, PARALLEL=2 rounds at a time
-	ANYTHING_SEQUENCES=$(or $(SEQUENCES),200) $(CARGO) test $(OPERATOR) --test integration -- --nocapture anything_in_any_order
+	ANYTHING_SEQUENCES=$(or $(SEQUENCES),200) $(CARGO_TEST) --test integration -- --nocapture anything_in_any_order
 
 soak-node: export TESTBED_REAL = 1
 soak-node: export SOAK = 1
 soak-node: export REPEATS ?= 30
 soak-node: export PARALLEL ?= 3
-soak-node: testbed-real ## Repeat scenarios REPEATS=30 times on a busy real node, PARALLEL=3 at a time, and write docs/soak.md
+soak-node: testbed-real ## Repeat scenarios REPEATS=30 times on a busy real node, PARALLEL=3 at a time
 	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }
-	$(CARGO) test $(OPERATOR) --test e2e -- --include-ignored $(ONLY)
+	$(CARGO_TEST) --test e2e -- --include-ignored $(ONLY)
 
 fuzz: ## Search for failing inputs with libFuzzer. ONLY=handler selects a target, FUZZ_SECONDS=600 runs each for longer
 	@tests/fuzz/fuzz.sh $(ONLY)
 
-# Tests also build missing programs, but without output, and the first time takes ten minutes.
-testbed: ## Build the programs of the control planes for the tests
-	$(CARGO) run --package testbed -- build --clients
+# Tests also build the programs that they lack.
+testbed: testbed-program ## Build the programs of the control planes for the tests
+	$(TESTBED) build --clients
 
-testbed-real: ## Build the programs of the control planes and of real nodes
-	$(CARGO) run --package testbed -- build --clients --real
+testbed-real: testbed-program ## Build the programs of the control planes and of real nodes
+	$(TESTBED) build --clients --real
+
+testbed-program:
+	$(CARGO_BUILD) --bin testbed
+
+operator-program:
+	$(CARGO_BUILD) --bin multigres-operator
 
 demo: ## Show the operator on a control plane with fake nodes. REAL=1 uses a real node with databases, DEMO_EXIT=1 stops everything at the end
 	@REAL=$(REAL) tests/demo/demo.sh
@@ -100,9 +127,9 @@ image-test: testbed-real ## Build the image without registries, and install the 
 	tests/image/image.sh
 
 generate: ## Regenerate the committed files: messages, the chart, the CRDs, deploy/install.yaml, generated docs, the fuzz corpus
-	UPDATE=1 $(CARGO) test --package proto
-	UPDATE=1 $(CARGO) test --package multigres-crds --lib generated_definitions
-	UPDATE=1 $(CARGO) test $(OPERATOR) --lib metrics::tests::the_documentation
-	UPDATE=1 $(CARGO) test $(OPERATOR) --test offline generated_files
-	UPDATE=1 $(CARGO) test $(OPERATOR) --test integration documentation
-	UPDATE=1 $(CARGO) test --package fuzz --test replay generated_entries
+	UPDATE=1 $(CARGO_TEST) --test generated
+	UPDATE=1 $(CARGO_TEST) --lib generated_definitions
+	UPDATE=1 $(CARGO_TEST) --lib metrics::tests::the_documentation
+	UPDATE=1 $(CARGO_TEST) --test offline generated_files
+	UPDATE=1 $(CARGO_TEST) --test integration documentation
+	UPDATE=1 $(CARGO_TEST) --test replay generated_entries

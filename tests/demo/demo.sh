@@ -35,9 +35,15 @@ down() {
 }
 
 build() {
-    say "Building the operator and the programs of a control plane (ten minutes the first time)"
-    cargo build --package multigres-operator --package testbed
-    "$testbed" build ${REAL:+--real}
+    say "Building the operator and the programs of a control plane (about ten minutes the first time)"
+    make --no-print-directory testbed-program
+    # Together, because each of the builds leaves a core idle at times.
+    local programs status=0
+    "$testbed" build ${REAL:+--real} &
+    programs=$!
+    make --no-print-directory operator-program || status=$?
+    wait "$programs"
+    return "$status"
 }
 
 free_port() {

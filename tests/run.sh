@@ -1,0 +1,92 @@
+#!/usr/bin/env bash
+# The phases of `make test`, and the minutes of each: run.sh CARGO TEST ARGUMENTS...
+#
+# A failed build ends the run. After a failed test, the other phases still run. Phases overlap only where one of them
+# mostly waits, because tests with time limits fail if they get too little CPU time.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+
+cargo_test=("$@")
+logs=${CARGO_TARGET_DIR:-target}/tmp
+phases=$logs/phases.txt
+
+# Runs a command, and adds its name, time and result to the table of phases.
+phase() {
+    local name=$1 began=$SECONDS result=ok
+    shift
+    printf '\n── %s\n' "$name"
+    "$@" || result=FAILED
+    printf '%-46s %5s  %s\n' "$name" "$(minutes $((SECONDS - began)))" "$result" >>"$phases"
+    [[ $result == ok ]]
+}
+
+minutes() {
+    local tenths=$((($1 + 3) / 6))
+    echo "$((tenths / 10)).$((tenths % 10))"
+}
+
+finish() {
+    wait
+    local result=passed
+    if grep -q 'FAILED$' "$phases"; then result=FAILED; fi
+    printf '\n%-46s %5s\n' "phase (indented: beside the next one)" min
+    cat "$phases"
+    echo "make test $result in $(minutes $SECONDS) minutes; $(grep -s '^e2e: ' "$logs/e2e.log" || echo 'e2e: not run')"
+    [[ $result == passed ]]
+    exit
+}
+
+target() { make --no-print-directory "$@"; }
+
+# The test programs that no other phase runs, as arguments of cargo.
+other_programs() {
+    "${cargo_test[0]}" metadata --no-deps --format-version 1 |
+        grep -o '"kind":\["test"\],"crate_types":\["bin"\],"name":"[^"]*' | sed 's/.*"/--test=/' |
+        grep -vx -e --test=e2e -e --test=integration -e --test=testbed
+}
+
+without_cluster() {
+    local programs
+    mapfile -t programs < <(other_programs)
+    ((${#programs[@]} > 0)) && "${cargo_test[@]}" --no-fail-fast --lib --bins "${programs[@]}"
+}
+
+e2e() { "${cargo_test[@]}" --test e2e 2>&1 | tee "$logs/e2e.log"; }
+
+# Work for the CPU time that the real node leaves.
+beside_e2e() {
+    renice --priority 19 --pid "$BASHPID" >/dev/null
+    # The node starts first: it needs both cores for this, and its cargo needs the lock of the target directory.
+    if [[ -n ${TESTBED_REAL:-} ]]; then sleep 15; fi
+    phase "  build the other tests" "${cargo_test[@]}" --no-run --tests
+    phase "  clippy" target clippy
+    phase "  unit tests, and tests without an API server" without_cluster
+}
+
+# The operator's requests in all tests against its permissions, and its logs for readable messages without passwords.
+conduct() {
+    local skipped=()
+    # Without real nodes, some permissions are not used.
+    if [[ -z ${TESTBED_REAL:-} ]]; then skipped=(--skip every_granted_permission_is_used); fi
+    "${cargo_test[@]}" --test offline -- --ignored conduct:: "${skipped[@]}"
+}
+
+mkdir -p "$logs"
+rm -rf "$logs/evidence" "$logs/e2e.log" "$phases"
+
+phase "format, testbed, shellcheck" target format-check shellcheck || finish
+
+phase "  programs and images" "${CARGO_TARGET_DIR:-target}/debug/testbed" build --clients ${TESTBED_REAL:+--real} &
+programs=$!
+phase "build the operator" "${cargo_test[@]}" --no-run --test e2e || finish
+wait "$programs" || finish
+
+beside_e2e >"$logs/beside-e2e.log" 2>&1 &
+beside=$!
+phase "scenarios on a real node" e2e
+tail --lines=+1 --follow --pid="$beside" "$logs/beside-e2e.log"
+
+phase "tests of the testbed" "${cargo_test[@]}" --test testbed
+phase "integration tests" target integration
+phase "conduct in all tests" conduct
+finish
