@@ -9,7 +9,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a benchmark fails by panicking")]
 #![allow(clippy::cast_precision_loss, reason = "what is measured is far less precise")]
 
-#[path = "../integration/installation.rs"]
+#[path = "../integration/installation/mod.rs"]
 #[allow(dead_code, reason = "the tests do more with it")]
 mod installation;
 mod usage;
@@ -414,7 +414,7 @@ async fn until_quiet(installation: &Installation, quiet: Duration) -> anyhow::Re
     loop {
         let marker = audit.marker()?;
         sleep(quiet).await;
-        // Earlier versions poll Secrets and webhook configurations.
+        // An operator that `--compare` names may poll Secrets and webhook configurations.
         let is_polled = |entry: &AuditEntry| {
             !entry.is_write() && (entry.resource == "secrets" || entry.resource.ends_with("configurations"))
         };

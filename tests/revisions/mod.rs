@@ -1,8 +1,8 @@
 //! Pod templates of a revision never change, so that an upgrade of the operator restarts no pod.
 //!
-//! `revision-1.jsonl` contains the samples and 200 generated clusters, each with digests of the pod templates that
-//! the operator built at commit 2c2692a, before revisions existed. Each later file contains the digests of the same
-//! clusters at one revision. It is written while this revision is the newest one, and never changes.
+//! `revision-1.jsonl` contains the samples and 200 generated clusters, each with digests of its pod templates at
+//! revision 1. Each later file contains the digests of the same clusters at one revision. It is written while this
+//! revision is the newest one, and never changes.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
