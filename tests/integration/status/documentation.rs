@@ -34,7 +34,7 @@ kubectl describe multigrescluster NAME                     # conditions, childre
 | `ImmutableField`, `ImageRewritten` | an object differs from the spec, and the operator cannot change it |
 | `CertificateExpiring` | the certificate of a gateway ends within 14 days, or within the last third of a shorter life |
 | `TurndownBlocked` (of a cluster) | something was removed from the spec, and `deletionProtection` keeps it |
-| `BackedUp` | backups are taken as scheduled, and WAL is archived ([if not](backups.md#when-backedup-is-false)) |
+| `BackedUp` | backups are taken as scheduled, and WAL is archived now ([if not](backups.md#when-backedup-is-false)); the archive may still have [gaps](backups.md#limits) |
 | `Restored` (of a MultiShard) | the data was restored from a backup |
 | `Complete`, `Failed` (of a MultigresBackup) | the backup is complete, or it failed and is not repeated |
 
@@ -54,85 +54,13 @@ five seconds.
 has ever registered and every volume of the shard, including the backup volume, exists and is not older than the shard.
 Then there are no data yet, and the major version of PostgreSQL can still change.
 
-## Instances that do not follow their primary
+## Remedies
 
-The operator repairs an instance that was a member of its shard and has not followed the primary for a minute, if all
-other instances do:
+[troubleshooting.md](troubleshooting.md) lists remedies by symptom. The runbooks of alerts refer to these:
 
-1. If PostgreSQL accepts no connections, it restarts the pod (Event `PodEvicted`; again after ten minutes).
-2. It rewinds the instance, which discards the WAL that the primary does not have (`InstanceRewound` or `RewindFailed`;
-   again after five minutes).
-3. If that does not help and the database has `replaceLostInstances: true`, it deletes the data volume and the pod
-   (`InstanceReplaced`), and the instance is recreated from the backup. Before that, all of this must have been true for
-   five minutes: writes are served, every pooler answers, the primary and another instance have every commit (in two
-   cells for `MULTI_CELL_AT_LEAST_2`), and a complete backup is listed (`InstanceNotReplaced` says if it is not).
-
-An instance that is still replaying WAL from the archive, for example because it was away for hours, is not repaired in
-the first six hours.
-
-An operator that stops waits up to 15 seconds for a rewind. A longer one is aborted, and so is any rewind if the
-operator crashes or loses its Lease. PostgreSQL may then not start on that volume, and the next leader repairs the
-instance in the same steps.
-
-Without `replaceLostInstances`, the volume is kept until you delete it. No acknowledged write is on that volume alone.
-The same is true of what a former primary may have archived after another one had taken over. If the log of a recreated
-instance says `segment … ends after …` or `is left out`, the instance gets the rest from the primary instead
-(`restore_wal.sh` in the ConfigMap of the shard).
-
-To recreate an instance by hand, because its volume is lost or PostgreSQL cannot start on it, run the following for one
-instance at a time, and only while `servingWrites` is `True`:
-
-```sh
-kubectl delete pvc data-POD --wait=false && kubectl delete pod POD
-```
-
-## Startup of a new cluster
-
-While the shards of a new cluster are initialized, only one orchestrator runs, in the first cell (`bringUpCell` of the
-MultiOrch). The others start once all instances have joined, or after ten minutes (Event `BringUpEnded`).
-
-## Standbys without a primary
-
-An orchestrator that abandons a failover can leave standbys without a primary to follow (Multigres v0.1.0). After 30
-seconds, the operator frees such a standby: the primary removes it from its cohort for a moment (Event `StandbyFreed`).
-If no standby follows and no write is acknowledged for a minute, the operator evicts the pod of the primary, at most
-every five minutes (Event `PodEvicted`). If the disruption budget refuses this, it deletes the pod (`PodDeleted`).
-
-## A primary with a full volume
-
-If the data volume of a primary is full, PostgreSQL may accept connections but open no session. The orchestrators do
-not replace such a primary (Multigres v0.1.0). After 30 seconds, if all standbys follow, the operator evicts its pod in
-the same way, and a standby becomes the primary. The former primary follows once its volume has space, so request a
-larger volume.
-
-## Lost members of etcd
-
-The operator replaces an etcd member that lost its volume if `spec.workloadRevision` is 2 or more and a quorum of the
-other members serves: it removes the old member, adds a new one and deletes the pod, so that etcd starts at once. It
-does not replace a member that is only down, because its data may come back.
-
-If a quorum has lost its volumes for good, delete the claims and pods of all etcd members. The operator then writes the
-topology again. With a single member, that happens by itself.
-
-Components register in the topology only when they start (Multigres v0.1.0). As long as they are not registered, new
-gateways find no database, and the operator sees no primary. So restart them once etcd serves again: delete the pods of
-each shard one at a time, its primary last, and wait each time until the new pod is ready. Then set `spec.restartedAt`
-of the `MultigresCluster` to the current time.
-
-## Rollouts without a primary
-
-A rollout replaces pods that serve only while the primary is known (reason `AwaitingTopology`). If every pod is ready,
-no primary exists, and the new template is the fix, force the rollout: set `spec.forceRolloutAt` of the
-`MultigresCluster` to the current time (`date -u +%FT%TZ`).
-
-- Once a shard has been without a primary for five minutes, its outdated pods are replaced one at a time, each after all
-  pods have been ready for a minute, until a primary exists again.
-- The value is valid for one hour from the time in it, so a value that stays in a manifest does not affect later
-  rollouts. To continue after that, set a new time.
-- The risk: if writes were served although the operator could not see it, for example because the topology does not
-  answer, they may stop. An acknowledged write is lost if every volume that holds it is lost within that hour.
-- Volumes are never removed this way: a pool that shrinks waits with `AwaitingQuorum` until its other instances follow a
-  primary.
+- <a id=\"instances-that-do-not-follow-their-primary\"></a>[An instance does not follow its primary](troubleshooting.md#an-instance-does-not-follow-its-primary)
+- <a id=\"lost-members-of-etcd\"></a>[etcd has lost members](troubleshooting.md#etcd-has-lost-members)
+- <a id=\"rollouts-without-a-primary\"></a>[A rollout waits for a primary](troubleshooting.md#a-rollout-waits-for-a-primary)
 
 ## Events
 
