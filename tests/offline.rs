@@ -4,5 +4,6 @@
 
 mod chart;
 mod conduct;
+mod docs;
 mod revisions;
 mod validate;

@@ -7,32 +7,7 @@ use std::{env, fs};
 use crate::installation::Installation;
 
 /// A valid cluster.
-const SOUND: &str = "\
-apiVersion: multigres.com/v1alpha1
-kind: MultigresCluster
-metadata: {name: harbor}
-spec:
-  globalTopoServer: {rootPath: /multigres/harbor}
-  cells:
-    templates:
-      - name: zone-a
-        spec: {multiGateway: {service: {type: ClusterIP}}}
-      - name: zone-b
-        spec: {multiGateway: {service: {type: ClusterIP}}}
-  backup: {s3: {bucket: harbor-backups, region: eu-central-1}}
-  databases:
-    templates:
-      - name: ledger
-        spec:
-          pools:
-            - cell: zone-a
-              primary:
-                replicas: 2
-                dataVolumeClaimTemplate: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}
-            - cell: zone-b
-              replica:
-                dataVolumeClaimTemplate: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}
-";
+const SOUND: &str = include_str!("../docs/cluster.yaml");
 
 const INTRODUCTION: &str = "\
 # Common mistakes
@@ -165,6 +140,15 @@ const MISTAKES: &[Mistake] = &[
 ];
 
 impl Mistake {
+    /// The words after the fence of its code block, which tell `tests/docs/manifests.rs` where the text belongs.
+    fn info(&self) -> &'static str {
+        match self.at {
+            OF_GATEWAY => "yaml cell",
+            OF_POOL => "yaml pool",
+            _ => "yaml",
+        }
+    }
+
     /// The manifest with the mistake.
     fn manifest(&self) -> String {
         let indent = " ".repeat(self.at.len() - self.at.trim_start().len());
@@ -190,8 +174,8 @@ async fn the_documentation_of_mistakes_is_up_to_date() {
         // Omit the lines that the valid cluster causes too.
         let about = printed.lines().filter(|line| !sound.contains(line));
         let about = about.fold(String::new(), |text, line| text + line + "\n");
-        let (name, written) = (mistake.name, mistake.written);
-        write!(document, "\n## {name}\n\n```yaml\n{written}\n```\n\n```\n{about}```\n").unwrap();
+        let (name, info, written) = (mistake.name, mistake.info(), mistake.written);
+        write!(document, "\n## {name}\n\n```{info}\n{written}\n```\n\n```\n{about}```\n").unwrap();
     }
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/mistakes.md");
     if env::var_os("UPDATE").is_some() {

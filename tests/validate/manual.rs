@@ -6,19 +6,16 @@ use std::os::unix::fs::PermissionsExt;
 use serde_json::Value;
 
 use super::command::{CommandResult, Directory, PROPOSAL, broken};
+use crate::docs::markdown::Page;
 
 const MANUAL: &str = include_str!("../../docs/validate.md");
 const HOOKS: &str = include_str!("../../.pre-commit-hooks.yaml");
 
-/// The code blocks of a language in the manual.
-fn blocks(language: &str) -> Vec<&'static str> {
-    let fenced = MANUAL.split("\n```").skip(1).step_by(2);
-    let block = |fenced: &'static str| {
-        let (of, text) = fenced.split_once('\n').unwrap();
-        (of == language).then_some(text)
-    };
-    let blocks: Vec<&str> = fenced.filter_map(block).collect();
-    assert!(!blocks.is_empty(), "{language}");
+/// The code blocks of the manual with these words after the fence.
+fn blocks(info: &str) -> Vec<String> {
+    let blocks = Page::parse(MANUAL).blocks.into_iter().filter(|block| block.info == info);
+    let blocks: Vec<String> = blocks.map(|block| block.text).collect();
+    assert!(!blocks.is_empty(), "{info}");
     blocks
 }
 
@@ -53,7 +50,7 @@ impl Repository {
     }
 
     fn install_hook(&self) {
-        let [hook] = blocks("sh hook")[..] else { panic!("one hook") };
+        let [hook] = &blocks("sh hook")[..] else { panic!("one hook") };
         self.0.write("repository/.git/hooks/pre-commit", hook);
         let hook = self.0.path().join("repository/.git/hooks/pre-commit");
         fs::set_permissions(hook, fs::Permissions::from_mode(0o755)).unwrap();
@@ -66,7 +63,8 @@ impl Repository {
 
 #[test]
 fn every_command_of_the_manual_works() {
-    let commands: Vec<&str> = blocks("sh").into_iter().flat_map(str::lines).collect();
+    let script = blocks("sh").concat();
+    let commands: Vec<&str> = script.lines().collect();
     for command in &commands {
         Repository::new().works(command);
         let repository = Repository::new();
@@ -158,8 +156,8 @@ fn scripts(value: &Value, found: &mut Vec<String>) {
 #[test]
 fn the_documented_pipelines_fail_only_for_invalid_manifests() {
     let mut all = Vec::new();
-    for block in blocks("yaml") {
-        scripts(&serde_saphyr::from_str(block).unwrap(), &mut all);
+    for block in blocks("yaml other") {
+        scripts(&serde_saphyr::from_str(&block).unwrap(), &mut all);
     }
     assert_eq!(
         all.len(),
@@ -179,9 +177,9 @@ fn the_documented_pipelines_fail_only_for_invalid_manifests() {
 /// A pull request may add the first manifest.
 #[test]
 fn the_pipeline_for_changes_accepts_the_first_manifest() {
-    let block = blocks("yaml").into_iter().find(|block| block.starts_with("name: changes\n")).unwrap();
+    let block = blocks("yaml other").into_iter().find(|block| block.starts_with("name: changes\n")).unwrap();
     let mut all = Vec::new();
-    scripts(&serde_saphyr::from_str(block).unwrap(), &mut all);
+    scripts(&serde_saphyr::from_str(&block).unwrap(), &mut all);
     let [script] = &all[..] else { panic!("{all:?}") };
     for (manifest, code) in [(PROPOSAL, 0), (&*broken(), 1)] {
         let repository = Repository::new();
@@ -197,8 +195,8 @@ fn the_pipeline_for_changes_accepts_the_first_manifest() {
 /// The uploaded file exists even if the step fails.
 #[test]
 fn the_uploaded_sarif_file_contains_the_findings() {
-    let mut workflows = blocks("yaml").into_iter().filter(|block| block.contains("upload-sarif"));
-    let workflow: Value = serde_saphyr::from_str(workflows.next().unwrap()).unwrap();
+    let mut workflows = blocks("yaml other").into_iter().filter(|block| block.contains("upload-sarif"));
+    let workflow: Value = serde_saphyr::from_str(&workflows.next().unwrap()).unwrap();
     let steps = workflow["jobs"]["validate"]["steps"].as_array().unwrap();
     let field = |of: &str| steps.iter().find_map(|step| step.pointer(of)?.as_str()).unwrap();
     assert_eq!(field("/if"), "always()");
@@ -216,8 +214,8 @@ fn the_uploaded_sarif_file_contains_the_findings() {
 fn the_pre_commit_hook_works_as_documented() {
     let hooks: Value = serde_saphyr::from_str(HOOKS).unwrap();
     let hook = &hooks[0];
-    let example = blocks("yaml").into_iter().find(|block| block.starts_with("repos:")).unwrap();
-    let example: Value = serde_saphyr::from_str(example).unwrap();
+    let example = blocks("yaml other").into_iter().find(|block| block.starts_with("repos:")).unwrap();
+    let example: Value = serde_saphyr::from_str(&example).unwrap();
     assert_eq!(example["repos"][0]["hooks"][0]["id"], hook["id"]);
     assert_eq!(example["repos"][0]["repo"], env!("CARGO_PKG_REPOSITORY"));
 

@@ -1,8 +1,7 @@
 //! Runs the commands `validate` and `render`, without a cluster.
 
 mod changes;
-mod command;
-mod examples;
+pub mod command;
 mod input;
 mod manual;
 mod output;
