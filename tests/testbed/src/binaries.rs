@@ -1,8 +1,8 @@
-//! The programs of a control plane and of its clients, built from pinned Go modules.
+//! The programs of a control plane and of its clients.
 //!
-//! A test run must depend neither on installed programs nor on downloads from anywhere but the Go module proxy. So
-//! every program comes from a module under `gomod/` whose `go.sum` pins all of its sources. The programs are kept
-//! in the cache. Those in `KUBEBUILDER_ASSETS` take precedence.
+//! Go and a module proxy suffice: every program can be built from a module under `gomod/` whose `go.sum` pins all
+//! of its sources. Where `micromamba` exists, the largest ones come from conda-forge instead. The programs are kept in
+//! the cache. Those in `KUBEBUILDER_ASSETS` take precedence.
 
 use std::fs;
 use std::io;
@@ -11,8 +11,13 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use crate::cache;
 use crate::command::run;
+use crate::components::GOGC;
+use crate::{cache, conda};
+
+/// Flags of every build. Go's cache shares a compiled package only between builds with the same flags. The programs
+/// are linked without debug information, so none is generated.
+const BUILD_FLAGS: [&str; 3] = ["-mod=readonly", "-trimpath", "-gcflags=all=-dwarf=false"];
 
 /// A Go module that pins the sources of some programs, or contains sources of its own.
 #[derive(Debug)]
@@ -50,15 +55,27 @@ const KUBERNETES_VERSION: &str = "-s -w \
 
 static ETCD_MODULE: Module = module!("etcd", STRIPPED);
 static KUBERNETES_MODULE: Module = module!("k8s", KUBERNETES_VERSION);
-static KWOK_MODULE: Module = module!("kwok", STRIPPED);
-static COREDNS_MODULE: Module = module!("coredns", STRIPPED);
 static MULTIGRES_MODULE: Module = module!("multigres", STRIPPED);
 static VERSITYGW_MODULE: Module = module!("versitygw", STRIPPED);
 static EXPORTER_MODULE: Module = module!("exporter", STRIPPED);
 static HELM_MODULE: Module = module!("helm", STRIPPED);
 static ACTIONLINT_MODULE: Module = module!("actionlint", STRIPPED);
 static POLICIES_MODULE: Module = module!("policies", STRIPPED, "main.go");
-static GITOPS_MODULE: Module = module!("gitops", STRIPPED, "main.go", "argocd.go", "flux.go", "health.go");
+/// Programs that use the client libraries of Kubernetes share one module, so that these are compiled once.
+static ADDONS_MODULE: Module = module!(
+    "addons",
+    STRIPPED,
+    "coredns/main.go",
+    "gitops/main.go",
+    "gitops/argocd.go",
+    "gitops/flux.go",
+    "gitops/health.go"
+);
+
+/// Packages of conda-forge, in the same minor versions as the modules.
+const KUBERNETES_SERVER: &str = "kubernetes-server=1.34.3";
+const KUBERNETES_NODE: &str = "kubernetes-node=1.34.3";
+const KUBERNETES_CLIENT: &str = "kubernetes-client=1.34.3";
 
 /// A program that the testbed runs.
 #[derive(Debug)]
@@ -66,47 +83,51 @@ pub struct Tool {
     name: &'static str,
     module: &'static Module,
     package: &'static str,
+    /// A package of conda-forge that has the program, with its version.
+    packaged: Option<&'static str>,
 }
 
 /// The database of the control plane.
-pub static ETCD: Tool = Tool { name: "etcd", module: &ETCD_MODULE, package: "go.etcd.io/etcd/server/v3" };
+pub static ETCD: Tool = Tool::new("etcd", &ETCD_MODULE, "go.etcd.io/etcd/server/v3");
 /// The API server.
-pub static KUBE_APISERVER: Tool = Tool::kubernetes("kube-apiserver", "k8s.io/kubernetes/cmd/kube-apiserver");
+pub static KUBE_APISERVER: Tool =
+    Tool::kubernetes("kube-apiserver", "k8s.io/kubernetes/cmd/kube-apiserver", KUBERNETES_SERVER);
 /// The built-in controllers.
-pub static KUBE_CONTROLLER_MANAGER: Tool =
-    Tool::kubernetes("kube-controller-manager", "k8s.io/kubernetes/cmd/kube-controller-manager");
+pub static KUBE_CONTROLLER_MANAGER: Tool = Tool::kubernetes(
+    "kube-controller-manager",
+    "k8s.io/kubernetes/cmd/kube-controller-manager",
+    KUBERNETES_SERVER,
+);
 /// The scheduler.
-pub static KUBE_SCHEDULER: Tool = Tool::kubernetes("kube-scheduler", "k8s.io/kubernetes/cmd/kube-scheduler");
+pub static KUBE_SCHEDULER: Tool =
+    Tool::kubernetes("kube-scheduler", "k8s.io/kubernetes/cmd/kube-scheduler", KUBERNETES_SERVER);
 /// The command line client.
-pub static KUBECTL: Tool = Tool::kubernetes("kubectl", "k8s.io/kubernetes/cmd/kubectl");
+pub static KUBECTL: Tool = Tool::kubernetes("kubectl", "k8s.io/kubernetes/cmd/kubectl", KUBERNETES_CLIENT);
 /// Simulates the kubelets of fake nodes.
-pub static KWOK: Tool = Tool { name: "kwok", module: &KWOK_MODULE, package: "sigs.k8s.io/kwok/cmd/kwok" };
+pub static KWOK: Tool = Tool::new("kwok", &ADDONS_MODULE, "sigs.k8s.io/kwok/cmd/kwok");
 
 /// Installs charts.
-pub static HELM: Tool = Tool { name: "helm", module: &HELM_MODULE, package: "helm.sh/helm/v3/cmd/helm" };
+pub static HELM: Tool =
+    Tool::new("helm", &HELM_MODULE, "helm.sh/helm/v3/cmd/helm").packaged_in("kubernetes-helm=3.19.0");
 
 /// Checks GitHub workflows.
-pub static ACTIONLINT: Tool = Tool {
-    name: "actionlint",
-    module: &ACTIONLINT_MODULE,
-    package: "github.com/rhysd/actionlint/cmd/actionlint",
-};
+pub static ACTIONLINT: Tool =
+    Tool::new("actionlint", &ACTIONLINT_MODULE, "github.com/rhysd/actionlint/cmd/actionlint")
+        .packaged_in("actionlint=1.7.12");
 
 /// Applies and compares objects like Argo CD and Flux, and computes their health, with the libraries of these
 /// tools.
-pub static GITOPS: Tool =
-    Tool { name: "gitops", module: &GITOPS_MODULE, package: "multigres-testbed/gitops" };
+pub static GITOPS: Tool = Tool::new("gitops", &ADDONS_MODULE, "multigres-testbed/addons/gitops");
 
 /// Runs the pods of a real node.
-pub static KUBELET: Tool = Tool::kubernetes("kubelet", "k8s.io/kubernetes/cmd/kubelet");
+pub static KUBELET: Tool = Tool::kubernetes("kubelet", "k8s.io/kubernetes/cmd/kubelet", KUBERNETES_NODE);
 /// Routes connections to Services to their pods.
-pub static KUBE_PROXY: Tool = Tool::kubernetes("kube-proxy", "k8s.io/kubernetes/cmd/kube-proxy");
+pub static KUBE_PROXY: Tool =
+    Tool::kubernetes("kube-proxy", "k8s.io/kubernetes/cmd/kube-proxy", KUBERNETES_NODE);
 /// Resolves the names of Services and pods.
-pub static COREDNS: Tool =
-    Tool { name: "coredns", module: &COREDNS_MODULE, package: "github.com/coredns/coredns" };
+pub static COREDNS: Tool = Tool::new("coredns", &ADDONS_MODULE, "multigres-testbed/addons/coredns");
 /// Enforces network policies. It is built only for tests that need it.
-pub static POLICIES: Tool =
-    Tool { name: "policies", module: &POLICIES_MODULE, package: "multigres-testbed/policies" };
+pub static POLICIES: Tool = Tool::new("policies", &POLICIES_MODULE, "multigres-testbed/policies");
 /// Serves the state of a Multigres cluster to its administrators.
 pub static MULTIADMIN: Tool =
     Tool::multigres("multiadmin", "github.com/multigres/multigres/go/cmd/multiadmin");
@@ -124,18 +145,15 @@ pub static MULTIGRES: Tool = Tool::multigres("multigres", "github.com/multigres/
 pub static PGCTLD: Tool = Tool::multigres("pgctld", "github.com/multigres/multigres/go/cmd/pgctld");
 
 /// Serves the S3 protocol.
-pub static VERSITYGW: Tool = Tool {
-    name: "versitygw",
-    module: &VERSITYGW_MODULE,
-    package: "github.com/versity/versitygw/cmd/versitygw",
-};
+pub static VERSITYGW: Tool =
+    Tool::new("versitygw", &VERSITYGW_MODULE, "github.com/versity/versitygw/cmd/versitygw");
 
 /// Serves metrics of a PostgreSQL instance.
-pub static POSTGRES_EXPORTER: Tool = Tool {
-    name: "postgres_exporter",
-    module: &EXPORTER_MODULE,
-    package: "github.com/prometheus-community/postgres_exporter/cmd/postgres_exporter",
-};
+pub static POSTGRES_EXPORTER: Tool = Tool::new(
+    "postgres_exporter",
+    &EXPORTER_MODULE,
+    "github.com/prometheus-community/postgres_exporter/cmd/postgres_exporter",
+);
 
 /// Programs of control planes with fake nodes, in build order.
 pub static CONTROL_PLANE: [&Tool; 6] =
@@ -159,12 +177,20 @@ pub(crate) fn supplied(name: &str) -> Option<PathBuf> {
 }
 
 impl Tool {
-    const fn kubernetes(name: &'static str, package: &'static str) -> Self {
-        Self { name, module: &KUBERNETES_MODULE, package }
+    const fn new(name: &'static str, module: &'static Module, package: &'static str) -> Self {
+        Self { name, module, package, packaged: None }
+    }
+
+    const fn packaged_in(self, package: &'static str) -> Self {
+        Self { packaged: Some(package), ..self }
+    }
+
+    const fn kubernetes(name: &'static str, package: &'static str, packaged: &'static str) -> Self {
+        Self::new(name, &KUBERNETES_MODULE, package).packaged_in(packaged)
     }
 
     const fn multigres(name: &'static str, package: &'static str) -> Self {
-        Self { name, module: &MULTIGRES_MODULE, package }
+        Self::new(name, &MULTIGRES_MODULE, package)
     }
 
     /// Name of the program's file.
@@ -179,6 +205,12 @@ impl Tool {
         }
         let directory = cache::directory()?.join("bin").join(self.module.key());
         let path = directory.join(self.name);
+        if path.is_file() {
+            return Ok(path);
+        }
+        if let Some(packaged) = self.packaged.and_then(|package| conda::program(package, self.name)) {
+            return Ok(packaged);
+        }
         let what = format!("{} ({})", self.name, self.package);
         cache::make(&path, &what, |unfinished| self.build(&directory, unfinished))
             .with_context(|| self.remedy())?;
@@ -190,19 +222,21 @@ impl Tool {
         self.module.write_to(module)?;
         let mut build = Command::new("nice");
         build
-            .args(["-n", "10", "go", "build", "-mod=readonly", "-trimpath", "-ldflags", self.module.ldflags])
+            .args(["-n", "10", "go", "build", "-ldflags", self.module.ldflags])
+            .args(BUILD_FLAGS)
             .arg("-o")
             .arg(output)
             .arg(self.package)
             .current_dir(module)
             .env("CGO_ENABLED", "0")
+            .env("GOGC", GOGC)
             .env("GOWORK", "off");
         run(&mut build).map(drop)
     }
 
     fn remedy(&self) -> String {
         format!(
-            "{name} is missing and could not be built: `cargo run -p testbed -- build` builds it and needs Go 1.26 \
+            "{name} is missing and could not be built: `make testbed` builds it and needs Go 1.26 \
              or later and a Go module proxy; or set KUBEBUILDER_ASSETS to a directory that holds {name}",
             name = self.name
         )
@@ -222,6 +256,10 @@ impl Module {
     fn write_to(&self, directory: &Path) -> io::Result<()> {
         let pins = [("go.mod", self.go_mod), ("go.sum", self.go_sum)];
         let mut files = pins.iter().chain(self.sources);
-        files.try_for_each(|(name, contents)| fs::write(directory.join(name), contents))
+        files.try_for_each(|(name, contents)| {
+            let path = directory.join(name);
+            fs::create_dir_all(path.parent().unwrap_or(directory))?;
+            fs::write(path, contents)
+        })
     }
 }

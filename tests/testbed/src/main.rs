@@ -7,7 +7,9 @@ use std::process::Command;
 
 use anyhow::Context;
 use clap::{Args, Parser};
-use testbed::{ControlPlane, Image, Node, NodeOptions, Options, binaries, detached, node, promtool};
+use testbed::{
+    ControlPlane, Image, Node, NodeOptions, Options, binaries, detached, node, promtool, shellcheck,
+};
 
 #[derive(Parser)]
 #[command(about)]
@@ -90,13 +92,15 @@ fn build(real: bool, clients: bool) -> anyhow::Result<()> {
 }
 
 fn path(name: &str) -> anyhow::Result<()> {
-    let tool = binaries::CONTROL_PLANE
-        .into_iter()
-        .chain(binaries::CLIENTS)
-        .chain(binaries::NODE)
-        .find(|tool| tool.name() == name)
-        .with_context(|| format!("no program {name:?}"))?;
-    println!("{}", tool.path()?.display());
+    let mut tools = binaries::CONTROL_PLANE.into_iter().chain(binaries::CLIENTS).chain(binaries::NODE);
+    let path = match name {
+        "promtool" => promtool()?,
+        "shellcheck" => shellcheck()?,
+        _ => {
+            tools.find(|tool| tool.name() == name).with_context(|| format!("no program {name:?}"))?.path()?
+        }
+    };
+    println!("{}", path.display());
     Ok(())
 }
 

@@ -1,10 +1,10 @@
-//! Debian packages: a container runtime and some administration programs for real nodes, and a program for tests.
+//! Debian packages: a container runtime and some administration programs for real nodes, and programs for tests.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 
 use crate::binaries;
 use crate::cache::{self, report};
@@ -12,10 +12,11 @@ use crate::command::run;
 use crate::state::absent_is_fine;
 
 /// Packages, each with a file that shows if it is installed.
-const PACKAGES: [(&str, &str); 8] = [
+const PACKAGES: [(&str, &str); 9] = [
     ("catatonit", "/usr/bin/catatonit"),
     ("containerd", "/usr/bin/containerd"),
     ("containernetworking-plugins", "/usr/lib/cni/ptp"),
+    ("debian-archive-keyring", "/usr/share/keyrings/debian-archive-keyring.gpg"),
     ("debootstrap", "/usr/sbin/debootstrap"),
     ("iproute2", "/sbin/ip"),
     ("iptables", "/usr/sbin/iptables"),
@@ -43,19 +44,30 @@ pub fn install() -> anyhow::Result<()> {
         .with_context(|| format!("a real node needs the Debian packages {}", missing.join(", ")))
 }
 
-/// Path of `promtool`, which checks and tests the rules of Prometheus. Its package is unpacked into the cache and not
-/// installed, because an installation starts a server.
+/// Path of `promtool`, which checks and tests the rules of Prometheus.
 pub fn promtool() -> anyhow::Result<PathBuf> {
-    const NAME: &str = "promtool";
-    if let Some(supplied) = binaries::supplied(NAME) {
+    unpacked("promtool", "prometheus")
+}
+
+/// Path of `shellcheck`, the linter for shell scripts.
+pub fn shellcheck() -> anyhow::Result<PathBuf> {
+    unpacked("shellcheck", "shellcheck")
+}
+
+/// Path of a program of a package. The package is unpacked into the cache, because an installation needs root and may
+/// start a server.
+fn unpacked(name: &str, package: &str) -> anyhow::Result<PathBuf> {
+    if let Some(supplied) = binaries::supplied(name) {
         return Ok(supplied);
     }
-    let path = cache::directory()?.join("packages").join(NAME);
-    let unpack = |unfinished: &Path| unpack("prometheus", "usr/bin/promtool", unfinished);
-    cache::make(&path, NAME, unpack).context(
-        "promtool is missing: it comes from the package `prometheus` of Debian or Ubuntu; elsewhere, set \
-         KUBEBUILDER_ASSETS to a directory that holds it",
-    )?;
+    let path = cache::directory()?.join("packages").join(name);
+    let unpack = |unfinished: &Path| unpack(package, &format!("usr/bin/{name}"), unfinished);
+    cache::make(&path, name, unpack).with_context(|| {
+        format!(
+            "{name} is missing: it comes from the package `{package}` of Debian or Ubuntu; elsewhere, set \
+             KUBEBUILDER_ASSETS to a directory that holds it"
+        )
+    })?;
     Ok(path)
 }
 
@@ -77,23 +89,28 @@ fn unpack(package: &str, file: &str, to: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// An archive of Debian's packages.
+pub struct Archive {
+    label: &'static str,
+    /// Its address for machines whose apt does not use it, such as those with Ubuntu.
+    origin: &'static str,
+}
+
 /// The archive of a release of Debian.
-pub const RELEASE: &str = "Debian";
+pub const RELEASE: Archive = Archive { label: "Debian", origin: "http://deb.debian.org/debian" };
 /// The archive with its security updates.
-pub const SECURITY: &str = "Debian-Security";
+pub const SECURITY: Archive =
+    Archive { label: "Debian-Security", origin: "http://deb.debian.org/debian-security" };
 
 /// Mirror of an archive on this machine.
-pub fn mirror(archive: &str) -> anyhow::Result<String> {
+pub fn mirror(archive: &Archive) -> anyhow::Result<String> {
     let sites = run(Command::new("apt-get").args([
         "indextargets",
         "--format=$(REPO_URI)",
         "Created-By: Packages",
-        &format!("Label: {archive}"),
+        &format!("Label: {}", archive.label),
     ]))?;
-    match sites.lines().next() {
-        Some(site) => Ok(site.to_owned()),
-        None => bail!("apt knows no mirror of {archive}"),
-    }
+    Ok(sites.lines().next().unwrap_or(archive.origin).to_owned())
 }
 
 fn missing() -> Vec<&'static str> {

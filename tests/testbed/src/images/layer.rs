@@ -108,7 +108,7 @@ fn open(tar: File, digest: String) -> anyhow::Result<Layer> {
 /// interrupted.
 fn bootstrap(base: &Debian, rootfs: &Path) -> anyhow::Result<()> {
     let Debian { suite, packages, setup, updates } = *base;
-    let mirror = packages::mirror(packages::RELEASE)?;
+    let mirror = packages::mirror(&packages::RELEASE)?;
     let mut isolated = Command::new("nice");
     isolated.args(["-n", "10", "unshare", "--mount", "--propagation=private", "--"]);
     isolated
@@ -125,7 +125,7 @@ fn bootstrap(base: &Debian, rootfs: &Path) -> anyhow::Result<()> {
     let updates = if updates.is_empty() {
         String::new()
     } else {
-        format!("{} {updates}", packages::mirror(packages::SECURITY)?)
+        format!("{} {updates}", packages::mirror(&packages::SECURITY)?)
     };
     let mut configured = Command::new("chroot");
     configured.arg(rootfs).args(["sh", "-c", setup]).env("LANG", "C.UTF-8").env("UPDATES", updates);
