@@ -17,6 +17,7 @@ use testbed::{Image, Kubectl, Node, NodeOptions};
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, POSTGRES_LOG, is_ready};
+use crate::exits::Exits;
 use crate::report::Report;
 use crate::scenarios;
 use crate::scenarios::upgrade::{earlier_build, output};
@@ -26,13 +27,14 @@ pub const OPERATOR: &str = env!("CARGO_BIN_EXE_multigres-operator");
 pub const OPERATOR_NAMESPACE: &str = "multigres-system";
 pub const OPERATOR_IMAGE: &str = "localhost/multigres/multigres-operator:dev";
 /// Heading of the bench's start in the report.
-pub const TITLE: &str = "A node and the operator";
+const TITLE: &str = "A node and the operator";
 
 pub struct Bench {
     // Fields are dropped in this order.
     cluster: Option<Cluster>,
     pub node: Node,
     pub report: Report,
+    pub exits: Exits,
     evidence: Evidence,
     /// Number of clusters in a row that did not come online.
     failures: usize,
@@ -57,7 +59,8 @@ impl Bench {
         let manifests = output(&operator, &["manifests", "--image", OPERATOR_IMAGE])?;
         node.kubectl().must_with_stdin(["apply", "-f", "-"], &manifests).await?;
         report.command("multigres-operator manifests | kubectl apply -f -", "");
-        let bench = Self { cluster: None, node, report, evidence, failures: 0 };
+        let exits = Exits::watch(node.client());
+        let bench = Self { cluster: None, node, report, exits, evidence, failures: 0 };
         if let Err(error) = operator_is_scaled(&bench.node).await {
             bench.diagnose().await?;
             return Err(error);

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::api::{Api, ListParams, PostParams};
 use kube::{Client, ResourceExt};
@@ -128,7 +128,12 @@ impl Cluster {
         }
         let edits: Vec<String> =
             changes.iter().map(|(from, to)| format!("   # {} → {}", one_line(from), one_line(to))).collect();
-        apply(&self.kubectl, &self.report, &self.manifest, &edits.concat()).await
+        apply(&self.kubectl, &self.report, &self.manifest, &edits.concat()).await.map(drop)
+    }
+
+    /// Applies the manifest once more. Returns what kubectl says about the objects.
+    pub async fn apply_again(&self) -> anyhow::Result<String> {
+        apply(&self.kubectl, &self.report, &self.manifest, "").await
     }
 
     /// Runs `kubectl` in the cluster's namespace. Fails if the command fails.
@@ -222,9 +227,9 @@ impl Cluster {
             }
         };
         let seen = timeout(patience, seen).await;
-        seen.map_err(|_| {
+        seen.with_context(|| {
             let status = last.map(|seen| seen.in_words()).unwrap_or_default();
-            anyhow!("not in {patience:?}: {what}; the status: {status}")
+            format!("not in {patience:?}: {what}; the status: {status}")
         })
     }
 
@@ -377,10 +382,15 @@ fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-async fn apply(kubectl: &Kubectl, report: &Report, manifest: &Manifest, change: &str) -> anyhow::Result<()> {
+async fn apply(
+    kubectl: &Kubectl,
+    report: &Report,
+    manifest: &Manifest,
+    change: &str,
+) -> anyhow::Result<String> {
     let output = kubectl.run_with_stdin(["apply", "-f", "-"], &manifest.text).await?;
     let printed = format!("{}{}", output.stdout, output.stderr);
     report.command(&format!("kubectl apply -f {}{change}", manifest.file), &printed);
     ensure!(output.status.success(), "kubectl apply: {printed}");
-    Ok(())
+    Ok(output.stdout)
 }

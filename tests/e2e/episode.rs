@@ -2,17 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::bail;
+use anyhow::ensure;
 use multigres_crds::v1alpha1::Truth;
 
 use crate::cluster::{Cluster, NOTICE, PATIENCE};
 use crate::journal::Gap;
 use crate::report::Outcome;
-
-/// Violation of a guarantee that must hold on every machine. The scenario is not retried.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct Violation(pub String);
 
 /// Maximum age of facts from poolers: the operator asks them every ten seconds.
 const OUTDATED: Duration = Duration::from_secs(15);
@@ -84,12 +79,8 @@ impl Episode {
             whole,
         };
         cluster.report.outcome(&what, outcome);
-        if !lost.is_empty() {
-            bail!(Violation(format!("acknowledged and lost: {lost:?}")));
-        }
-        if disrupted > disruptions {
-            bail!(Violation(format!("{disrupted} instances were disrupted at once")));
-        }
+        ensure!(lost.is_empty(), "acknowledged and lost: {lost:?}");
+        ensure!(disrupted <= disruptions, "{disrupted} instances were disrupted at once");
         Ok(())
     }
 }

@@ -1,8 +1,9 @@
 //! Databases on a real node, with a real kubelet, real PostgreSQL, and a client that writes continuously.
 //!
 //! The scenarios share a node and run in the given order. After a failure, the remaining ones still run.
-//! `report.rs` writes a report. No scenario depends on the speed of the machine. `make e2e` runs all of them, `make
-//! e2e ONLY=failover,hang` those with one of these texts in their names, and `make test` all except the long ones.
+//! `report.rs` writes a report. A scenario is retried once after a timeout, and never after a wrong result. `make e2e`
+//! runs all of them, `make e2e ONLY=failover,hang` those with one of these texts in their names, and `make test` all
+//! except the long ones.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::large_futures, reason = "there is one of each")]
@@ -12,12 +13,11 @@ mod buckets;
 mod cluster;
 mod connection;
 mod consensus;
-mod document;
 mod episode;
+mod exits;
 mod idle;
 mod journal;
 mod metrics;
-mod page;
 mod report;
 mod reviews;
 mod scenarios;
@@ -26,25 +26,20 @@ mod tls;
 mod watch;
 
 use std::process::ExitCode;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::{env, fs, io};
+use std::{fs, io};
 
 use anyhow::Context;
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
 use testbed::node;
 use tokio::runtime::Runtime;
+use tokio::time::error::Elapsed;
 
 use bench::Bench;
-use episode::Violation;
 use report::Report;
 use scenarios::upgrade::earlier_build;
 use scenarios::{SCENARIOS, Scenario};
-
-/// Path at which the report is always written.
-const REPORT: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/e2e.md");
-/// The committed reports: of all scenarios, and of an upgrade.
-const RUN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/e2e.md");
-const UPGRADE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/upgrade.md");
 
 /// The bench, which the first scenario starts.
 enum SharedBench {
@@ -57,6 +52,7 @@ struct Runner {
     runtime: Runtime,
     report: Report,
     shared: Mutex<SharedBench>,
+    retries: AtomicUsize,
 }
 
 impl Runner {
@@ -73,10 +69,10 @@ impl Runner {
         }
         let SharedBench::Ready(bench) = &mut *shared else { return Err("the node did not start".into()) };
         let mut result = self.run_scenario(scenario, bench);
-        // On a busy machine, any step can exceed its time limit, so retry once. A soak run counts such
-        // failures.
-        if !soak::is_wanted() && result.as_ref().is_err_and(|error| !error.is::<Violation>()) {
-            eprintln!("retrying on a new cluster: {}", scenario.name);
+        // On a busy machine, any step can exceed its time limit. A soak run counts such failures.
+        if !soak::is_wanted() && result.as_ref().is_err_and(is_timeout) {
+            eprintln!("retrying on a new cluster after a timeout: {}", scenario.name);
+            self.retries.fetch_add(1, Ordering::Relaxed);
             result = self.run_scenario(scenario, bench);
         }
         result.map_err(|error| in_words(&error)).map(|()| Completion::Completed)
@@ -86,6 +82,8 @@ impl Runner {
     fn run_scenario(&self, scenario: &Scenario, bench: &mut Bench) -> anyhow::Result<()> {
         self.report.begin(scenario.title);
         let result = self.runtime.block_on((scenario.play)(bench));
+        // An exit of the operator may be the cause of a timeout, so it takes precedence.
+        let result = bench.exits.check().and(result);
         self.report.end(result.as_ref().err().map(|error| format!("{error:#}")));
         if result.is_err() {
             self.runtime.block_on(async {
@@ -96,20 +94,21 @@ impl Runner {
         result
     }
 
-    /// Writes the report. Also updates its sections in the documentation if `UPDATE` is set.
+    /// Writes the report into the target directory.
     fn write(&self) -> io::Result<()> {
-        let (document, introduction) =
-            if earlier_build().is_some() { (UPGRADE, page::UPGRADE) } else { (RUN, page::RUN) };
-        let titles = || [bench::TITLE].into_iter().chain(SCENARIOS.iter().map(|scenario| scenario.title));
-        fs::write(REPORT, page::render(introduction, &self.report.sections(), titles()))?;
-        eprintln!("\nreport: {REPORT}");
-        if env::var_os("UPDATE").is_some() && !soak::is_wanted() {
-            let mut sections = page::sections(&fs::read_to_string(document).unwrap_or_default());
-            sections.extend(self.report.sections());
-            fs::write(document, page::render(introduction, &sections, titles()))?;
-        }
-        Ok(())
+        let name = match (earlier_build(), soak::is_wanted()) {
+            (Some(_), _) => "upgrade",
+            (None, true) => "soak",
+            (None, false) => "e2e",
+        };
+        let path = format!("{}/{name}.md", env!("CARGO_TARGET_TMPDIR"));
+        eprintln!("report: {path}");
+        fs::write(path, self.report.page())
     }
+}
+
+fn is_timeout(error: &anyhow::Error) -> bool {
+    error.root_cause().is::<Elapsed>()
 }
 
 fn in_words(error: &anyhow::Error) -> Failed {
@@ -121,8 +120,12 @@ fn main() -> ExitCode {
     arguments.test_threads = Some(1);
     let only = arguments.filter.take().unwrap_or_default();
     let runtime = Runtime::new().unwrap();
-    let runner =
-        Arc::new(Runner { runtime, report: Report::default(), shared: Mutex::new(SharedBench::NotStarted) });
+    let runner = Arc::new(Runner {
+        runtime,
+        report: Report::default(),
+        shared: Mutex::new(SharedBench::NotStarted),
+        retries: AtomicUsize::new(0),
+    });
     let is_due = |scenario: &&Scenario| {
         // An upgrade needs an earlier build, and has a report of its own.
         let is_upgrade = scenario.name.starts_with("upgrade::");
@@ -143,8 +146,11 @@ fn main() -> ExitCode {
     let kept = if let SharedBench::Ready(bench) = &shared { bench.keep_logs() } else { Ok(()) };
     runner.runtime.block_on(async { drop(shared) });
     kept.unwrap();
+    let (passed, failed, retries) =
+        (conclusion.num_passed, conclusion.num_failed, runner.retries.load(Ordering::Relaxed));
     if ran {
         runner.write().unwrap();
+        println!("e2e: {passed} passed, {failed} failed, {retries} retried after a timeout");
     }
     conclusion.exit_code()
 }

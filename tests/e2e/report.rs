@@ -4,9 +4,15 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use k8s_openapi::jiff::Timestamp;
+const INTRODUCTION: &str = "\
+# A run on a real node
 
-use crate::page::{OUTCOMES, Sections};
+During all scenarios, a client inserts one number after another through the gateway's Service. It has short timeouts, and
+opens a new session after each error. \"Without writes\" is the longest time between two acknowledged writes.
+
+| | acknowledged writes | lost | failed attempts | without writes | disrupted at once | recovered after |
+|---|--:|--:|--:|--:|--:|--:|
+";
 
 /// A shared handle to the report of a run.
 #[derive(Clone, Default)]
@@ -62,9 +68,14 @@ impl Report {
 
     /// Adds a command and its output, with the current time.
     pub fn command(&self, command: &str, output: &str) {
-        self.note(&format!("$ {command}"));
+        self.table(&format!("$ {command}"), output);
+    }
+
+    /// Adds lines below a heading with the current time.
+    pub fn table(&self, heading: &str, lines: &str) {
+        self.note(heading);
         let mut contents = self.lock();
-        for line in output.lines() {
+        for line in lines.lines() {
             contents.add(format!("{:>11}{line}", "").trim_end().to_owned());
         }
     }
@@ -106,13 +117,13 @@ impl Report {
         }
     }
 
-    /// The sections of the page. That of a retried scenario contains both attempts.
-    pub fn sections(&self) -> Sections {
-        let mut sections = Sections::new();
-        for section in &self.lock().sections {
-            sections.entry(section.title.clone()).or_default().push_str(&section.to_string());
-        }
-        sections
+    /// The report as a Markdown page: a table of all outcomes, and a section for each attempt of a scenario.
+    pub fn page(&self) -> String {
+        let contents = self.lock();
+        let outcomes = contents.sections.iter().flat_map(|section| &section.outcomes);
+        let rows = outcomes.map(|(what, outcome)| format!("| {what} | {outcome} |\n"));
+        let sections = contents.sections.iter().map(ToString::to_string);
+        [INTRODUCTION.to_owned()].into_iter().chain(rows).chain(sections).collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, Contents> {
@@ -131,23 +142,16 @@ impl Contents {
 
 impl fmt::Display for Section {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let today = Timestamp::now().strftime("%F");
+        writeln!(f, "\n## {}\n", self.title)?;
         match &self.failure {
-            None => writeln!(f, "\nPassed on {today}.\n")?,
-            Some(failure) => writeln!(f, "\n**Failed** on {today}: {failure}\n")?,
-        }
-        if !self.outcomes.is_empty() {
-            write!(f, "{OUTCOMES}")?;
-            for (what, outcome) in &self.outcomes {
-                writeln!(f, "| {what} | {outcome} |")?;
-            }
-            writeln!(f)?;
+            None => writeln!(f, "Passed.\n")?,
+            Some(failure) => writeln!(f, "**Failed**: {failure}\n")?,
         }
         writeln!(f, "```\n{}\n```", self.transcript.join("\n"))
     }
 }
 
-/// The cells of a line in a table of [`OUTCOMES`].
+/// The cells of a line in the table of [`INTRODUCTION`].
 impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { writes, failed, disrupted, .. } = self;

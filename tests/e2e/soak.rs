@@ -1,16 +1,13 @@
 //! Long runs: the same scenario many times, on a busy node.
 //!
 //! `make soak ONLY=bringup` runs the scenarios that support it `REPEATS` times, `PARALLEL` of them at the same
-//! time, under load, and writes their results to `docs/soak.md`. `make e2e` runs them once, without load.
+//! time, under load, and adds a table of their results to the report. `make e2e` runs them once, without load.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 
-use crate::document::write_section;
-
-/// The document with one section for each scenario.
-const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/soak.md");
+use crate::report::Report;
 
 /// True if this is a long run.
 pub fn is_wanted() -> bool {
@@ -64,13 +61,13 @@ impl Drop for Load {
     }
 }
 
-/// Writes the table of a scenario into its section of the document, after a long run. `parallel` is the number of
-/// repetitions at the same time.
-pub fn table(scenario: &str, parallel: usize, rows: &str) -> anyhow::Result<()> {
-    if !is_wanted() {
-        return Ok(());
+/// Adds the table of a scenario to the report of a long run. `parallel` is the number of repetitions at the same time.
+pub fn table(report: &Report, parallel: usize, rows: &str) {
+    if is_wanted() {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        report.table(
+            &format!("{cores} cores, each with a busy thread beside the node; {parallel} at a time"),
+            rows,
+        );
     }
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let load = format!("{cores} cores, each with a busy thread beside the node; {parallel} at a time.");
-    write_section(DOCUMENT, scenario, &format!("{load}\n\n{rows}"))
 }

@@ -19,6 +19,7 @@ use super::volumes::replace_standby;
 use crate::bench::{Bench, operator_is_scaled};
 use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, Seen};
 use crate::episode::Episode;
+use crate::exits::Exits;
 use crate::metrics;
 use crate::soak::{Load, is_wanted, repeats, table};
 
@@ -63,11 +64,12 @@ pub async fn a_standby_takes_backups(bench: &mut Bench) -> anyhow::Result<()> {
 /// The operator's process that requested a backup is killed while pgBackRest is stopped in the middle of it. The
 /// next leader finds the running backup, and the record has one backup in the end.
 pub async fn a_backup_survives_a_killed_operator(bench: &mut Bench) -> anyhow::Result<()> {
+    let exits = bench.exits.clone();
     let (cluster, node) = bench.cluster().await?;
     let episode = Episode::begin(cluster, "the operator killed during a backup").disrupting_none();
     let name = request(cluster, "interrupted", json!({"type": "full"})).await?;
     held(cluster, node, &name).await?;
-    kill_leader(cluster, node).await?;
+    kill_leader(&exits, cluster, node).await?;
     let record = ended(cluster, &name).await?;
     let part = part(&record)?;
     ensure!(record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete), "{record:?}");
@@ -133,7 +135,8 @@ pub async fn the_archive_stops_growing(bench: &mut Bench) -> anyhow::Result<()> 
     if is_wanted() {
         replace_standby(cluster).await?;
     }
-    table("backups", 1, &rows(&segments))
+    table(&cluster.report, 1, &rows(&segments));
+    Ok(())
 }
 
 /// PostgreSQL cannot write to the archive. This is reported long before its volume is full, and no write fails.
@@ -225,7 +228,7 @@ async fn until(
         }
     };
     let seen = timeout(PATIENCE, seen).await;
-    seen.map_err(|_| anyhow::anyhow!("not in {PATIENCE:?}: {name} {what}: {last:?}"))?
+    seen.with_context(|| format!("not in {PATIENCE:?}: {name} {what}: {last:?}"))?
 }
 
 pub async fn ended(cluster: &Cluster, name: &str) -> anyhow::Result<MultigresBackup> {
@@ -261,16 +264,13 @@ async fn held(cluster: &Cluster, node: &Node, name: &str) -> anyhow::Result<Proc
 }
 
 /// Kills the leading process of the operator.
-async fn kill_leader(cluster: &Cluster, node: &Node) -> anyhow::Result<()> {
+async fn kill_leader(exits: &Exits, cluster: &Cluster, node: &Node) -> anyhow::Result<()> {
     let leases: Api<Lease> = Api::namespaced(node.client(), "multigres-system");
     let holder = leases.get("multigres-operator").await?.spec.and_then(|spec| spec.holder_identity);
     let holder = holder.context("nobody leads")?;
     let pod = holder.split('_').next().unwrap_or_default();
     let pod = Api::<Pod>::namespaced(node.client(), "multigres-system").get(pod).await?;
-    let name = pod.spec.as_ref().and_then(|spec| Some(spec.containers.first()?.name.clone()));
-    let processes = node.processes(&container(&pod, &name.context("it has a container")?)?).await?;
-    let process = processes.first().context("the operator does not run")?;
-    node.signal("KILL", process).await?;
+    let process = exits.kill(node, &pod).await?;
     cluster
         .report
         .command(&format!("kill -9 {} # the operator that leads, {}", process.pid, pod.name_any()), "");

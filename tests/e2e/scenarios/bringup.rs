@@ -38,7 +38,7 @@ pub async fn clusters_come_up_without_help(bench: &mut Bench) -> anyhow::Result<
     let parallel = parallel(NAMESPACES.len());
     let lanes = NAMESPACES.into_iter().take(parallel).map(lane);
     let runs: BTreeMap<usize, anyhow::Result<Run>> = join_all(lanes).await.into_iter().flatten().collect();
-    table("bringup", parallel, &rows(&runs))?;
+    table(&bench.report, parallel, &rows(&runs));
     let failures: Vec<String> = runs
         .iter()
         .filter_map(|(run, outcome)| Some(format!("bring-up {run}: {:#}", outcome.as_ref().err()?)))

@@ -5,7 +5,7 @@ mod bringup;
 mod certificates;
 mod etcd;
 pub mod external;
-mod failover;
+pub mod failover;
 mod failures;
 mod forced;
 mod hang;
@@ -22,7 +22,7 @@ mod plugin;
 pub mod proposal;
 mod reads;
 mod renewal;
-mod replicas;
+pub mod replicas;
 mod restore;
 mod rollout;
 mod scaling;
@@ -95,7 +95,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(online::a_cluster_comes_online_after_one_apply, "From one kubectl apply to the first write"),
     scenario!(failover::a_deleted_primary_is_replaced, "The primary's pod is deleted"),
     scenario!(failover::a_killed_primary_recovers, "The primary's PostgreSQL is killed"),
-    long!(hang::a_hanging_primary_is_restarted, "The primary's PostgreSQL hangs"),
+    scenario!(hang::a_hanging_primary_is_restarted, "The primary's PostgreSQL hangs"),
     long!(hang::a_slow_crash_recovery_is_not_interrupted, "A crash recovery takes long"),
     long!(
         failover::a_diverged_primary_follows_the_new_one,
@@ -120,7 +120,7 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(backups::the_archive_stops_growing, "Rounds of writing and full backups"),
     long!(backups::a_failing_archive_is_reported, "WAL cannot be archived"),
     long!(certificates::certificates_are_renewed_automatically, "Certificates between instances expire"),
-    long!(stranded::a_stranded_standby_follows_again, "An unfinished election strands a standby"),
+    scenario!(stranded::a_stranded_standby_follows_again, "An unfinished election strands a standby"),
     long!(
         stranded::a_primary_with_only_stranded_standbys_is_replaced,
         "An unfinished election strands all standbys"

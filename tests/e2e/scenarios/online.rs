@@ -19,10 +19,11 @@ pub async fn a_cluster_comes_online_after_one_apply(bench: &mut Bench) -> anyhow
     ensure!(users.contains("Ada"), "{users}");
     cluster.show(&["get", "secret,pdb,pvc", "-o", "name"]).await?;
 
-    let applied = cluster.manifest.text.clone();
-    cluster.change(&[]).await?;
-    ensure!(applied == cluster.manifest.text);
-    Episode::begin(cluster, "the same manifest applied again").disrupting_none().end(cluster).await
+    let episode = Episode::begin(cluster, "the same manifest applied again").disrupting_none();
+    let applied = cluster.apply_again().await?;
+    let unchanged = format!("multigrescluster.multigres.com/{} unchanged", cluster.manifest.cluster);
+    ensure!(applied.trim() == unchanged, "the same manifest changes something: {applied}");
+    episode.end(cluster).await
 }
 
 /// In all scenarios, no status was wrong for longer than the interval in which the operator observes the poolers.

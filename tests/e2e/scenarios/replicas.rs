@@ -10,10 +10,10 @@ use kube::runtime::wait::await_condition;
 use testbed::Node;
 use tokio::time::timeout;
 
-use super::failover::container;
 use crate::bench::{Bench, OPERATOR_NAMESPACE, operator_is_scaled};
 use crate::cluster::{PATIENCE, is_ready};
-use crate::episode::{Episode, Violation};
+use crate::episode::Episode;
+use crate::exits::Exits;
 use crate::report::Report;
 use crate::reviews::Reviews;
 
@@ -26,6 +26,7 @@ const OUTAGE: Duration = Duration::from_secs(30);
 /// No review fails while replicas are replaced. After a replica was killed, reviews may fail until its container
 /// has restarted or the API servers no longer use it.
 pub async fn replicas_are_replaced_and_killed(bench: &mut Bench) -> anyhow::Result<()> {
+    let exits = bench.exits.clone();
     let (cluster, node) = bench.cluster().await?;
     let report = &cluster.report;
     let reviews = Reviews::start(node.client(), &cluster.manifest.text)?;
@@ -34,14 +35,13 @@ pub async fn replicas_are_replaced_and_killed(bench: &mut Bench) -> anyhow::Resu
     roll_out(node, report, &["restart", DEPLOYMENT]).await?;
     are_replaced(node, report).await?;
     reviews.advance(SOME).await?;
-    if reviews.failed(report, "while replicas were replaced").count > 0 {
-        return Err(Violation("reviews failed while replicas were replaced".to_owned()).into());
-    }
+    let failed = reviews.failed(report, "while replicas were replaced").count;
+    ensure!(failed == 0, "{failed} reviews failed while replicas were replaced");
 
     let pods: Api<Pod> = Api::namespaced(node.client(), OPERATOR_NAMESPACE);
     for pod in pods.list(&ListParams::default()).await? {
         report.command(&format!("kill -KILL # the operator in {}", pod.name_any()), "");
-        kill(node, &pods, &pod).await?;
+        kill(&exits, node, &pods, &pod).await?;
         operator_is_scaled(node).await?;
         let outage = reviews.failed(report, "until it was back").lasted;
         ensure!(outage <= OUTAGE, "reviews failed for {outage:?} after a replica was killed");
@@ -65,10 +65,9 @@ async fn roll_out(node: &Node, report: &Report, action: &[&str]) -> anyhow::Resu
 }
 
 /// Kills a replica, and waits until its container has restarted and is ready.
-async fn kill(node: &Node, pods: &Api<Pod>, pod: &Pod) -> anyhow::Result<()> {
+async fn kill(exits: &Exits, node: &Node, pods: &Api<Pod>, pod: &Pod) -> anyhow::Result<()> {
     let (name, before) = (pod.name_any(), restarts(pod));
-    let processes = node.processes(&container(pod, "operator")?).await?;
-    node.signal("KILL", processes.first().context("no process runs")?).await?;
+    exits.kill(node, pod).await?;
     let is_back = |pod: Option<&Pod>| pod.is_some_and(|pod| restarts(pod) > before && is_ready(pod));
     let back = await_condition(pods.clone(), &name, is_back);
     timeout(PATIENCE, back).await.context("the replica is not started again")??;

@@ -1,16 +1,14 @@
-//! The effect of automatic sizing, measured with pgbench. `UPDATE=1` writes the results to `docs/parameters.md`.
+//! The effect of automatic sizing, measured with pgbench.
 
 use anyhow::{Context, ensure};
 
 use super::failover::primary;
 use crate::bench::{Bench, delete_namespace, two_cells};
 use crate::cluster::{Cluster, Manifest};
-use crate::document::write_section;
 
 /// Namespaces of the clusters without and with automatic sizing.
 pub const NAMESPACES: [&str; 2] = ["sizing-none", "sizing-auto"];
 const SIZINGS: [&str; 2] = ["None", "Auto"];
-const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/parameters.md");
 
 /// Size of the data in units of 15 MB. It fits into the shared buffers of `Auto`, a quarter of 1Gi, but not into 64 MB.
 const SCALE: &str = "--scale=12";
@@ -31,7 +29,6 @@ pub async fn automatic_sizing_is_measured(bench: &mut Bench) -> anyhow::Result<(
         cluster.local_pgbench(&primary(&cluster).await?, &["--initialize", SCALE]).await?;
         clusters.push(cluster);
     }
-    let mut rows = Vec::new();
     for (load, option) in LOADS {
         let mut rates = [Vec::new(), Vec::new()];
         for _ in 0..ROUNDS {
@@ -42,10 +39,6 @@ pub async fn automatic_sizing_is_measured(bench: &mut Bench) -> anyhow::Result<(
         let [none, auto] = rates.map(median);
         let ratio = auto / none;
         bench.report.note(&format!("{load}: {none:.0}/s without sizing, {auto:.0}/s with it: {ratio:.2}"));
-        rows.push(format!("| {load} (`{option}`) | {none:.0} | {auto:.0} | {ratio:.2} |\n"));
-    }
-    if std::env::var_os("UPDATE").is_some() {
-        write_section(DOCUMENT, "Measured effect of the sizing", &section(&rows.concat()))?;
     }
     drop(clusters);
     for namespace in NAMESPACES {
@@ -86,18 +79,4 @@ async fn rate(cluster: &Cluster, load: &str) -> anyhow::Result<f64> {
 fn median(mut rates: Vec<f64>) -> f64 {
     rates.sort_by(f64::total_cmp);
     rates[rates.len() / 2]
-}
-
-fn section(rows: &str) -> String {
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    format!(
-        "\
-`make e2e ONLY=sizing UPDATE=1` measures with pgbench how `sizing: Auto` compares to the values of Multigres v0.1.0, such
-as 64MB of shared buffers. Two databases with 180 MB of data run on the same node with {cores} cores. Each has two
-instances with a memory limit of 1Gi. The numbers are transactions per second, each the median of {ROUNDS} runs.
-
-| load | `None` | `Auto` | ratio |
-|---|--:|--:|--:|
-{rows}"
-    )
 }

@@ -17,7 +17,7 @@ use tokio::time::{sleep, timeout};
 use super::replicas::{SOME, are_replaced, restarts};
 use crate::bench::{Bench, OPERATOR, OPERATOR_IMAGE};
 use crate::cluster::{Cluster, INTERVAL, PATIENCE};
-use crate::episode::{Episode, Violation};
+use crate::episode::Episode;
 use crate::report::Report;
 use crate::reviews::Reviews;
 
@@ -60,13 +60,9 @@ pub async fn the_operator_is_upgraded_and_downgraded(bench: &mut Bench) -> anyho
         episode.end(cluster).await?;
         reviews.advance(SOME).await?;
         let failed = reviews.failed(report, &format!("while the operator was {what}")).count;
-        if failed > 0 {
-            return Err(Violation(format!("{failed} reviews failed")).into());
-        }
+        ensure!(failed == 0, "{failed} reviews failed");
         let after = pods(cluster).await?;
-        if before != after {
-            return Err(Violation(format!("pods changed: {before:?} → {after:?}")).into());
-        }
+        ensure!(before == after, "pods changed: {before:?} → {after:?}");
         report.note(&format!("the {} pods of the cluster are the same, without a restart", after.len()));
     }
     Ok(())

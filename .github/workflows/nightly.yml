@@ -1,0 +1,36 @@
+# Runs every scenario on a real node, also the long ones, and the upgrade from each release.
+name: nightly
+
+on:
+  schedule:
+  - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  real-node:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [e2e, upgrade FROM=2c2692a, upgrade FROM=2c53765c]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+    - uses: actions/checkout@v4
+      with:
+        # An upgrade builds an earlier commit.
+        fetch-depth: 0
+    - uses: actions/setup-go@v5
+      with:
+        go-version: "1.26"
+        cache: false
+    - name: make ${{ matrix.target }}, as root
+      run: sudo --preserve-env env "PATH=$PATH" make ${{ matrix.target }}
+    - name: Keep the report
+      if: always()
+      uses: actions/upload-artifact@v4
+      with:
+        name: report-${{ strategy.job-index }}
+        path: target/tmp/*.md
