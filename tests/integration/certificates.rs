@@ -12,13 +12,13 @@ use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use multigres_certs::{Authority, Bundle, LEAF_LIFETIME, ServerName};
 use serde_json::{Value, json};
-use testbed::{Network, Options, ProcessGroup, Proxy};
+use testbed::{Network, Options, Proxy};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 use crate::answers::Answer;
-use crate::installation::{Installation, NAMESPACE, Namespace, Ports, eventually, get, launch, until_ended};
+use crate::installation::{Installation, NAMESPACE, Namespace, Ports, Replica, eventually, get};
 use crate::rules::sound;
 
 const SECRET: &str = "multigres-operator-ca";
@@ -67,7 +67,7 @@ fn balance(listener: TcpListener, replicas: Vec<Ports>) -> JoinHandle<()> {
 struct Pair<'a> {
     installation: &'a Installation,
     ports: [Ports; 2],
-    groups: [ProcessGroup; 2],
+    replicas: [Replica; 2],
     arguments: Vec<&'a str>,
     starts: usize,
 }
@@ -80,9 +80,10 @@ impl<'a> Pair<'a> {
         balance(listener, ports.to_vec());
         let log = |replica: usize| installation.control_plane.dir().join(format!("replica-{replica}.log"));
         let start = |replica: usize| {
-            launch(ports[replica], installation.operator_kubeconfig(), log(replica), &arguments).unwrap()
+            Replica::launch(ports[replica], installation.operator_kubeconfig(), log(replica), &arguments)
+                .unwrap()
         };
-        let pair = Self { installation, ports, groups: [start(0), start(1)], arguments, starts: 2 };
+        let pair = Self { installation, ports, replicas: [start(0), start(1)], arguments, starts: 2 };
         for ports in pair.ports {
             until_ready(ports).await;
         }
@@ -91,15 +92,12 @@ impl<'a> Pair<'a> {
 
     /// Restarts a replica as the kubelet would.
     async fn restart(&mut self, replica: usize) {
-        let pid = self.groups[replica].pids()[0];
-        assert!(
-            std::process::Command::new("kill").args(["-TERM", &pid.to_string()]).status().unwrap().success()
-        );
-        until_ended(pid).await.unwrap();
+        self.replicas[replica].end().await.unwrap();
         self.starts += 1;
         let log = self.installation.control_plane.dir().join(format!("replica-{}.log", self.starts));
         let kubeconfig = self.installation.operator_kubeconfig();
-        self.groups[replica] = launch(self.ports[replica], kubeconfig, log, &self.arguments).unwrap();
+        self.replicas[replica] =
+            Replica::launch(self.ports[replica], kubeconfig, log, &self.arguments).unwrap();
         until_ready(self.ports[replica]).await;
     }
 }
@@ -287,7 +285,8 @@ async fn no_review_fails_while_a_provided_certificate_is_renewed() {
         ["--namespace", NAMESPACE, "--drain", "0s", "--certificate-secret", NAME, "--trust-settles", "2s"];
     let log = installation.control_plane.dir().join("provided.log");
     let ports = Ports { admission: installation.ports.admission, ..Ports::free().unwrap() };
-    let _group = launch(ports, installation.operator_kubeconfig(), log.clone(), &arguments).unwrap();
+    let _replica =
+        Replica::launch(ports, installation.operator_kubeconfig(), log.clone(), &arguments).unwrap();
     let is_logged = |text: &'static str| {
         let log = log.clone();
         move || {
@@ -341,7 +340,7 @@ async fn the_operator_waits_for_an_unreachable_api_server_at_startup() {
     proxy.set(Network::Refuse);
     let log = installation.control_plane.dir().join("early.log");
     let arguments = ["--namespace", NAMESPACE, "--drain", "0s"];
-    let mut group = launch(installation.ports, proxy.kubeconfig(), log, &arguments).unwrap();
+    let mut replica = Replica::launch(installation.ports, proxy.kubeconfig(), log, &arguments).unwrap();
     let alive = || async {
         get(installation.ports.ops, "/livez").await.ok().filter(|answer| answer.contains("200 OK"))
     };
@@ -352,7 +351,7 @@ async fn the_operator_waits_for_an_unreachable_api_server_at_startup() {
     }
     // During this time, the operator neither ends nor becomes ready.
     tokio::select! {
-        ended = group.first_end() => panic!("{ended:#}"),
+        ended = replica.exit() => panic!("{ended:#}"),
         () = sleep(Duration::from_secs(5)) => {}
     }
     proxy.set(Network::Pass);

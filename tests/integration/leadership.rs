@@ -8,11 +8,11 @@ use kube::Client;
 use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
 use testbed::audit::{AuditEntry, Marker};
-use testbed::{Network, Options, ProcessGroup, Proxy};
+use testbed::{Network, Options, Proxy};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
-use crate::installation::{Installation, NAMESPACE, Namespace, OPERATOR, Ports, eventually, until_ended};
+use crate::installation::{Installation, NAMESPACE, Namespace, OPERATOR, Ports, Replica, eventually};
 use crate::samples::{SMALL, converged};
 
 /// The Deployment that the tests edit, so that the operator has to revert it.
@@ -82,7 +82,7 @@ async fn lead_through_proxy(installation: &Installation) -> (Proxy, String) {
 
 /// A second replica.
 struct Standby {
-    group: ProcessGroup,
+    replica: Replica,
     ports: Ports,
 }
 
@@ -90,9 +90,8 @@ impl Standby {
     async fn start(installation: &Installation, kubeconfig: &std::path::Path) -> Self {
         let ports = Ports::free().unwrap();
         let log = installation.control_plane.dir().join("standby.log");
-        let (group, started) = installation.start_replica(ports, kubeconfig, log).await.unwrap();
-        started.unwrap();
-        Self { group, ports }
+        let replica = installation.start_replica(ports, kubeconfig, log).await.unwrap();
+        Self { replica, ports }
     }
 
     async fn is_ready(&self) -> bool {
@@ -107,7 +106,7 @@ async fn an_operator_that_lost_its_lease_ends_without_further_writes() {
     let namespace = installation.namespace("stolen").await;
     namespace.apply(SMALL).await.unwrap();
     converged(&namespace, "small").await;
-    let pid = installation.operator_pid().unwrap();
+    let mut leader = installation.take_operator().unwrap();
     let marker = installation.control_plane.audit_log().marker().unwrap();
     let edits = edit_continuously(&namespace);
     let writes = || async { writes_by_leader(&installation, marker).into_values().next() };
@@ -117,7 +116,7 @@ async fn an_operator_that_lost_its_lease_ends_without_further_writes() {
     let steal = ["-n", NAMESPACE, "patch", "lease", "multigres-operator", "--type=merge", "-p", &stolen];
     installation.control_plane.kubectl().must(steal).await.unwrap();
     let deadline = Timestamp::now() + LEASE_DURATION;
-    until_ended(pid).await.unwrap();
+    leader.until_ended().await.unwrap();
     edits.abort();
     assert_eq!(holder(&installation).await, "somebody");
     let logged = std::fs::read_to_string(installation.log()).unwrap();
@@ -140,12 +139,12 @@ async fn a_standby_takes_over_if_the_leader_loses_the_api_server() {
     let marker = installation.control_plane.audit_log().marker().unwrap();
     let edits = edit_continuously(&namespace);
     put_back(&namespace).await;
-    let pid = installation.operator_pid().unwrap();
+    let mut leader = installation.take_operator().unwrap();
     proxy.set(Network::Refuse);
     sleep(LEASE_DURATION).await;
     proxy.set(Network::Pass);
     let ended = Instant::now();
-    until_ended(pid).await.unwrap();
+    leader.until_ended().await.unwrap();
     assert!(ended.elapsed() < DEADLINE * 3, "{:?}", ended.elapsed());
     let other = || async { Some(holder(&installation).await).filter(|holder| *holder != first) };
     let second = eventually("another leads", other).await.unwrap();
@@ -167,7 +166,7 @@ async fn a_standby_takes_over_if_the_leader_loses_the_api_server() {
     let (before, after) = (times(&first), times(&second));
     assert!(before.last().unwrap() < after.first().unwrap(), "two wrote at once: {before:?}, {after:?}");
     println!("{} writes of {first}, then {} of {second}", before.len(), after.len());
-    drop(standby.group);
+    drop(standby.replica);
 }
 
 #[tokio::test]
@@ -185,9 +184,9 @@ async fn a_standby_leads_and_reverts_an_edit_after_a_network_outage() {
     put_back(&namespace).await;
 
     proxy.set(Network::Stall);
-    let pid = installation.operator_pid().unwrap();
+    let mut leader = installation.take_operator().unwrap();
     let begun = Instant::now();
-    until_ended(pid).await.unwrap();
+    leader.until_ended().await.unwrap();
     assert!(begun.elapsed() < LEASE_DURATION * 3, "the leader: {:?}", begun.elapsed());
     edit(&installation.control_plane.client(), &namespace.name).await;
     let unready = || async { (!standby.is_ready().await).then_some(()) };
@@ -204,5 +203,5 @@ async fn a_standby_leads_and_reverts_an_edit_after_a_network_outage() {
     };
     tokio::time::timeout(BOUND, within_bound).await.expect("the standby is late");
     eventually("it is ready again", || async { standby.is_ready().await.then_some(()) }).await.unwrap();
-    drop(standby.group);
+    drop(standby.replica);
 }

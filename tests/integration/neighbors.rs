@@ -5,9 +5,7 @@ use kube::api::{Api, PostParams};
 use serde_json::{Value, json};
 use testbed::Options;
 
-use crate::installation::{
-    Installation, NAMESPACE, OPERATOR, Ports, binary, eventually, get, launch, until_ended,
-};
+use crate::installation::{Installation, NAMESPACE, OPERATOR, Ports, Replica, binary, eventually, get};
 use crate::leadership::holder;
 use crate::rules::sound;
 use crate::samples::SMALL;
@@ -73,7 +71,7 @@ async fn a_second_installation_does_nothing() {
     apply(&installation, &rights).await;
     let log = installation.control_plane.dir().join("other.log");
     let arguments = ["--namespace", OTHER, "--drain", "0s", "--trust-settles", "2s"];
-    let other = launch(ports, &kubeconfig, log.clone(), &arguments).unwrap();
+    let other = Replica::launch(ports, &kubeconfig, log.clone(), &arguments).unwrap();
     waits_at(ports, "installed-elsewhere").await;
     until_logged(&log, "belongs to another installation").await;
     let lease = ["-n", OTHER, "get", "leases,secrets", "-o", "name"];
@@ -85,9 +83,9 @@ async fn a_second_installation_does_nothing() {
     assert_eq!(configurations(&installation).await, before);
 
     // The webhooks of the second installation replace those of the first one, which then ends with a reason.
-    let pid = installation.operator_pid().unwrap();
+    let mut first = installation.take_operator().unwrap();
     apply(&installation, &webhooks).await;
-    until_ended(pid).await.unwrap();
+    first.until_ended().await.unwrap();
     until_logged(&installation.log(), "remove one of the two installations").await;
     until_ready(ports).await;
     let namespace = installation.namespace("taken-over").await;
@@ -120,14 +118,15 @@ async fn the_operator_waits_for_crds_of_its_version() {
 
     let log = installation.control_plane.dir().join("older.log");
     let arguments = ["--namespace", NAMESPACE, "--drain", "0s"];
-    let mut group =
-        launch(installation.ports, installation.operator_kubeconfig(), log.clone(), &arguments).unwrap();
+    let mut replica =
+        Replica::launch(installation.ports, installation.operator_kubeconfig(), log.clone(), &arguments)
+            .unwrap();
     waits_at(installation.ports, "crds").await;
     until_logged(&log, "it lacks the field spec.replaceLostInstances").await;
     assert_eq!(holder(&installation).await, "", "it leads");
     let put_back = |definition: &mut Value| *definition.pointer_mut(fields).unwrap() = whole.clone();
     tokio::select! {
-        ended = group.first_end() => panic!("{ended:#}"),
+        ended = replica.exit() => panic!("{ended:#}"),
         () = replace(&put_back) => {}
     }
     until_ready(installation.ports).await;
@@ -147,8 +146,9 @@ async fn an_operator_of_some_namespaces_ignores_all_others() {
 
     let log = installation.control_plane.dir().join("namespaced.log");
     let arguments = ["--namespace", NAMESPACE, "--drain", "0s", "--watch-namespace", &shop.name];
-    let _group =
-        launch(installation.ports, installation.operator_kubeconfig(), log.clone(), &arguments).unwrap();
+    let _replica =
+        Replica::launch(installation.ports, installation.operator_kubeconfig(), log.clone(), &arguments)
+            .unwrap();
     until_ready(installation.ports).await;
     shop.apply(SMALL).await.unwrap();
     shop.until("deployment", "small-multiadmin", "made", |_| true).await;

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::engine::{Joined, Leader, config, converged_alone, run_engine};
-use crate::installation::{Installation, Namespace, OPERATOR, eventually, until_ended};
+use crate::installation::{Installation, Namespace, OPERATOR, PATIENCE, eventually};
 use crate::leadership::holder;
 
 /// Environment variables for [`leads_until_sigterm`]: its kubeconfig, one with all permissions, and the namespace
@@ -66,7 +66,7 @@ async fn an_eviction_ends_before_the_lease_after_a_sigterm() {
     let marker = installation.control_plane.audit_log().marker().unwrap();
     let eviction = proxy.inject_times(1, Answer::Stall, testbed::Request::is_eviction);
     roll(&namespace, "2026-01-02T03:04:05Z").await;
-    tokio::time::timeout(crate::installation::PATIENCE, eviction.hit(1)).await.expect("no eviction");
+    tokio::time::timeout(PATIENCE, eviction.hit(1)).await.expect("no eviction");
     let pid = process.pids()[0];
     assert!(Command::new("kill").args(["-TERM", &pid.to_string()]).status().unwrap().success());
     // The eviction ends within its limit of 20 s, and the Lease is renewed in the meantime.
@@ -82,7 +82,7 @@ async fn an_eviction_ends_before_the_lease_after_a_sigterm() {
     let entries = installation.control_plane.audit_log().since(marker_of_shutdown).unwrap();
     assert!(entries.iter().any(renewed), "the Lease is not renewed: {entries:#?}");
     eviction.release();
-    until_ended(pid).await.unwrap();
+    tokio::time::timeout(PATIENCE, process.first_end()).await.expect("the engine does not end");
     let logged = std::fs::read_to_string(log).unwrap();
     assert!(logged.contains("1 passed"), "{logged}");
     assert_eq!(holder(&installation).await, "");

@@ -128,29 +128,17 @@ impl Operator {
         std::mem::take(&mut *self.applied.lock().unwrap())
     }
 
-    /// Restarts the operator if it has ended, as the kubelet would. Returns true if it had ended.
-    pub async fn revive(&self) -> bool {
-        let ended = !self.installation.operator_runs();
-        if ended {
-            self.installation.stop_operator();
-            self.start().await;
-        }
-        ended
-    }
-
-    /// Restarts the operator whenever it ends during `work`, for example because a busy machine prevented the
-    /// renewal of the Lease. Returns the number of restarts.
-    pub async fn with_restarts<T>(&self, work: impl Future<Output = T>) -> (T, usize) {
-        let restarts = AtomicUsize::new(0);
-        let revived = async {
+    /// Does `work`, and fails the test as soon as the operator exits in the meantime.
+    pub async fn running<T>(&self, work: impl Future<Output = T>) -> T {
+        let checked = async {
             loop {
-                restarts.fetch_add(usize::from(self.revive().await), Ordering::Relaxed);
+                self.installation.assert_no_exit();
                 sleep(OUTAGE).await;
             }
         };
         tokio::select! {
-            result = work => (result, restarts.load(Ordering::Relaxed)),
-            never = revived => never,
+            result = work => result,
+            never = checked => never,
         }
     }
 

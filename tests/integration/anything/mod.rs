@@ -7,7 +7,7 @@
 //! `ANYTHING_SEQUENCES=200` runs 200 sequences, and `ANYTHING_SEEDS=1f,2e` runs those with these seeds. `ROUND=12`
 //! sets the number of sequences in a round, and `PARALLEL=3` the number of rounds at the same time. Each round has its
 //! own control plane. `regressions.txt` contains the seeds of sequences that have failed before. `make test` runs only
-//! the latest of these, so its result does not depend on chance.
+//! these, so its result does not depend on chance.
 
 mod compare;
 mod drift;
@@ -49,8 +49,6 @@ const PATIENCE: Duration = Duration::from_mins(4);
 /// polls. Several such periods with writes may come first.
 const QUIET: Duration = Duration::from_secs(12);
 const WINDOWS: usize = 12;
-/// Number of the latest regressions that the short form runs. The long form begins with all of them.
-const SHORT: usize = 7;
 const REGRESSIONS: &str = include_str!("regressions.txt");
 
 #[tokio::test]
@@ -61,8 +59,6 @@ async fn anything_in_any_order_ends_in_the_state_of_a_fresh_apply() {
         seeds = named.split(',').map(seed).collect();
     } else if let Some(wanted) = asked {
         seeds.extend((seeds.len()..wanted).map(|_| rand::random::<u64>()));
-    } else {
-        seeds.drain(..seeds.len().saturating_sub(SHORT));
     }
     let rounds = Mutex::new(seeds.chunks(number("ROUND").unwrap_or(ROUND)).enumerate());
     let report = Mutex::new(Report::default());
@@ -86,10 +82,8 @@ async fn run_rounds<'s>(rounds: &Mutex<impl Iterator<Item = (usize, &'s [u64])>>
         let requests = Requests(operator.installation.control_plane.client());
         let (mut done, namespaces) = Box::pin(round(index, seeds, &operator, &requests)).await;
         if index == 0 {
-            let (finished, restarts) =
-                operator.with_restarts(delete_all(&requests, &namespaces, seeds[0])).await;
+            let finished = operator.running(delete_all(&requests, &namespaces, seeds[0])).await;
             (done.namespaces, done.finished) = (namespaces.len(), finished);
-            done.restarts += restarts;
         }
         let mut report = report.lock().unwrap();
         report.add(done);
@@ -143,7 +137,7 @@ async fn round(
     for _ in 0..STEPS {
         for world in &mut worlds {
             world.step(operator, requests, &mut report.counts).await;
-            report.restarts += usize::from(operator.revive().await);
+            operator.installation.assert_no_exit();
         }
     }
     for (fault, times) in operator.applied() {
@@ -160,8 +154,7 @@ async fn round(
         );
         (outcome, remaining_writes(&worlds, operator).await)
     };
-    let ((outcome, writes), restarts) = operator.with_restarts(settled).await;
-    report.restarts += restarts;
+    let (outcome, writes) = operator.running(settled).await;
     let deleted = deleted_data(&worlds, &audit.since(marker).unwrap());
     for (world, comparison) in worlds.iter().zip(outcome) {
         let mut wrong = comparison.differences.clone();

@@ -12,8 +12,6 @@ use super::world::{Counts, EDIT_SECRET, World};
 #[derive(Default)]
 pub struct Report {
     pub counts: Counts,
-    /// Number of times that the operator had ended by itself.
-    pub restarts: usize,
     /// Number of deleted namespaces, and how many of them are gone.
     pub namespaces: usize,
     pub finished: usize,
@@ -33,7 +31,6 @@ impl Report {
                 *count += times;
             }
         }
-        self.restarts += round.restarts;
         self.namespaces += round.namespaces;
         self.finished += round.finished;
         self.sequences += round.sequences;
@@ -75,7 +72,6 @@ impl Report {
         println!("| objects retained and explained | {} |", self.retained);
         println!("| objects released | {} |", self.released);
         println!("| objects held back by the planner | {} |", self.held);
-        println!("| times that the operator ended by itself | {} |", self.restarts);
         println!("| namespaces deleted in any order, with all in them | {} |", self.namespaces);
         println!("| of them gone | {} |", self.finished);
     }

@@ -1,10 +1,12 @@
 //! A control plane with a running operator, installed as users install it.
 
+mod replica;
+
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
@@ -12,10 +14,12 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::Client;
 use multigres_crds::schema;
 use testbed::evidence::Evidence;
-use testbed::{ControlPlane, Kubectl, Options, ProcessEnded, ProcessGroup};
+use testbed::{ControlPlane, Kubectl, Options, ProcessEnded};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::OnceCell;
+
+pub use self::replica::Replica;
 
 /// Namespace of the operator.
 pub const NAMESPACE: &str = "multigres-system";
@@ -31,9 +35,6 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// Number of attempts to start the operator. Another program may take its port in the meantime.
 const START_ATTEMPTS: usize = 5;
-
-/// Interval in which the shared operator is checked.
-const SUPERVISION_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Arguments that every test needs.
 const ARGUMENTS: [&str; 4] = ["--namespace", NAMESPACE, "--drain", "0s"];
@@ -59,7 +60,7 @@ pub struct Installation {
     pub ports: Ports,
     kubeconfig: PathBuf,
     log: PathBuf,
-    operator: std::sync::Mutex<Option<ProcessGroup>>,
+    operator: Mutex<Option<Replica>>,
 }
 
 /// Ports of the operator, on the loopback interface.
@@ -89,28 +90,9 @@ impl Ports {
 impl Installation {
     /// The installation that all tests share. They must change nothing outside their own namespaces.
     pub async fn shared() -> &'static Self {
-        static SHARED: OnceCell<&Installation> = OnceCell::const_new();
-        let start = || async {
-            let options = Options { fake_nodes: 3, ..Options::default() };
-            let installation = Self::start(options).await.expect("the operator starts");
-            let shared: &'static Self = Box::leak(Box::new(installation));
-            std::thread::spawn(move || shared.supervise());
-            shared
-        };
-        SHARED.get_or_init(start).await
-    }
-
-    /// Starts the operator again whenever it ends by itself, as the kubelet would. On a busy machine, it may lose
-    /// its Lease, and then all further tests would fail.
-    fn supervise(&self) {
-        loop {
-            std::thread::sleep(SUPERVISION_INTERVAL);
-            let mut operator = self.operator.lock().unwrap();
-            if let Some(end) = operator.as_mut().and_then(ProcessGroup::end) {
-                testbed::report(&format!("the operator that tests share is started again: {end}"));
-                *operator = Some(launch(self.ports, &self.kubeconfig, self.log(), &ARGUMENTS).unwrap());
-            }
-        }
+        static SHARED: OnceCell<Installation> = OnceCell::const_new();
+        let options = Options { fake_nodes: 3, ..Options::default() };
+        SHARED.get_or_init(|| async { Self::start(options).await.expect("the operator starts") }).await
     }
 
     /// Starts a control plane with an operator for a single test.
@@ -147,7 +129,7 @@ impl Installation {
         let address = if options.ipv6 { Ipv6Addr::LOCALHOST.into() } else { Ipv4Addr::LOCALHOST.into() };
         let control_plane = ControlPlane::start(options).await?;
         let kubeconfig = control_plane.service_account_kubeconfig(NAMESPACE, "multigres-operator").await?;
-        let (ports, operator) = (Ports::free_at(address)?, std::sync::Mutex::new(None));
+        let (ports, operator) = (Ports::free_at(address)?, Mutex::new(None));
         Ok(Self { control_plane, ports, kubeconfig, log: EVIDENCE.log("operator"), operator })
     }
 
@@ -173,20 +155,15 @@ impl Installation {
 
     /// Starts the operator with another kubeconfig, for example for a proxy.
     pub async fn start_operator_with(&self, kubeconfig: &Path) -> Result<()> {
-        let (group, started) = self.start_replica(self.ports, kubeconfig, self.log()).await?;
-        *self.operator.lock().unwrap() = Some(group);
-        started
+        let replica = self.start_replica(self.ports, kubeconfig, self.log()).await?;
+        *self.operator() = Some(replica);
+        Ok(())
     }
 
     /// Starts a replica of the operator, and waits until it is ready. The API server calls only the replica at the
     /// installation's own ports.
-    pub async fn start_replica(
-        &self,
-        ports: Ports,
-        kubeconfig: &Path,
-        log: PathBuf,
-    ) -> Result<(ProcessGroup, Result<()>)> {
-        let mut group = launch(ports, kubeconfig, log.clone(), &ARGUMENTS)?;
+    pub async fn start_replica(&self, ports: Ports, kubeconfig: &Path, log: PathBuf) -> Result<Replica> {
+        let mut replica = Replica::launch(ports, kubeconfig, log.clone(), &ARGUMENTS)?;
         let ready = eventually("the operator is ready", || async {
             get_from(ports.at(ports.ops), "/readyz")
                 .await
@@ -194,36 +171,49 @@ impl Installation {
                 .filter(|response| response.starts_with("HTTP/1.1 200"))
                 .map(|_| ())
         });
-        let started = tokio::select! {
-            ready = ready => ready.with_context(|| std::fs::read_to_string(log).unwrap_or_default()),
-            ended = group.first_end() => Err(ended),
-        };
-        Ok((group, started))
+        tokio::select! {
+            ready = ready => ready.with_context(|| std::fs::read_to_string(log).unwrap_or_default())?,
+            exit = replica.exit() => return Err(exit),
+        }
+        Ok(replica)
     }
 
     /// Ends the operator as the kubelet would, and waits until it has ended.
     pub async fn end_operator(&self) -> Result<()> {
-        // Take it out first, so that it is not restarted.
-        let operator = self.operator.lock().unwrap().take().context("it does not run")?;
-        let pid = operator.pids()[0];
-        let asked = Command::new("kill").args(["-TERM", &pid.to_string()]).status()?;
-        anyhow::ensure!(asked.success(), "no process {pid}");
-        until_ended(pid).await
+        self.take_operator()?.end().await
     }
 
     /// Kills the operator.
     pub fn stop_operator(&self) {
-        self.operator.lock().unwrap().take();
+        drop(self.take_operator());
+    }
+
+    /// Hands the running operator over to a test that makes it exit.
+    pub fn take_operator(&self) -> Result<Replica> {
+        let mut operator = self.operator().take().context("the operator was not started")?;
+        operator.assert_no_exit();
+        Ok(operator)
+    }
+
+    /// Fails the test if the operator has exited by itself.
+    pub fn assert_no_exit(&self) {
+        if let Some(operator) = self.operator().as_mut() {
+            operator.assert_no_exit();
+        }
     }
 
     /// True while the operator runs.
     pub fn operator_runs(&self) -> bool {
-        self.operator.lock().unwrap().as_mut().is_some_and(|operator| operator.end().is_none())
+        self.operator().as_mut().is_some_and(Replica::runs)
     }
 
     /// The process id of the operator, while it runs.
     pub fn operator_pid(&self) -> Option<u32> {
-        self.operator.lock().unwrap().as_ref().map(|group| group.pids()[0])
+        self.operator().as_ref().map(Replica::pid)
+    }
+
+    fn operator(&self) -> MutexGuard<'_, Option<Replica>> {
+        self.operator.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// True if the operator delays a status without news, which it will write later.
@@ -246,6 +236,7 @@ impl Installation {
     /// Creates a namespace for a single test.
     pub async fn namespace(&self, purpose: &str) -> Namespace<'_> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
+        self.assert_no_exit();
         let name = format!("{purpose}-{}", COUNT.fetch_add(1, Ordering::Relaxed));
         self.control_plane.kubectl().must(["create", "namespace", &name]).await.unwrap();
         Namespace { installation: self, name }
@@ -255,39 +246,21 @@ impl Installation {
 /// The CRDs of the Prometheus operator, with the fields that this operator uses.
 fn monitoring_crds() -> Vec<CustomResourceDefinition> {
     let definitions: Vec<serde_json::Value> =
-        serde_saphyr::from_multiple(include_str!("../chart/monitoring-crds.yaml")).unwrap();
+        serde_saphyr::from_multiple(include_str!("../../chart/monitoring-crds.yaml")).unwrap();
     definitions.into_iter().map(|definition| serde_json::from_value(definition).unwrap()).collect()
-}
-
-/// Starts a replica of the operator with additional arguments.
-pub fn launch(ports: Ports, kubeconfig: &Path, log: PathBuf, arguments: &[&str]) -> Result<ProcessGroup> {
-    let mut command = binary();
-    command
-        .arg("run")
-        .args(["--webhook-address", &ports.at(ports.admission).to_string()])
-        .args(["--ops-address", &ports.at(ports.ops).to_string()])
-        .args(["--topology", "absent", "--webhook-name", &ports.address.to_string()])
-        .args(arguments)
-        .env("KUBECONFIG", kubeconfig)
-        .env("NO_COLOR", "1");
-    let mut group = ProcessGroup::new(None)?;
-    group.spawn("multigres-operator", command, log)?;
-    Ok(group)
-}
-
-/// Waits until a process has ended. A member of a group remains a zombie until its group reaps it.
-pub async fn until_ended(pid: u32) -> Result<()> {
-    let ended = || async {
-        let state = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-        (state.is_empty() || state.contains(") Z ")).then_some(())
-    };
-    eventually("the operator ended", ended).await
 }
 
 /// The namespace of a single test.
 pub struct Namespace<'a> {
     pub installation: &'a Installation,
     pub name: String,
+}
+
+/// A shared installation is never dropped, so each test checks its operator at the end.
+impl Drop for Namespace<'_> {
+    fn drop(&mut self) {
+        self.installation.assert_no_exit();
+    }
 }
 
 impl Namespace<'_> {

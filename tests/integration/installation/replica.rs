@@ -1,0 +1,77 @@
+//! A process of the operator. If it exits without a cause in the test, the test fails.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+use testbed::ProcessGroup;
+use tokio::time::timeout;
+
+use super::{PATIENCE, Ports, binary};
+
+/// A replica of the operator, which is killed when this value is dropped.
+pub struct Replica {
+    process: ProcessGroup,
+    /// True if the test has caused or noticed the exit.
+    may_have_exited: bool,
+}
+
+impl Replica {
+    /// Starts a replica with additional arguments.
+    pub fn launch(ports: Ports, kubeconfig: &Path, log: PathBuf, arguments: &[&str]) -> Result<Self> {
+        let mut command = binary();
+        command
+            .arg("run")
+            .args(["--webhook-address", &ports.at(ports.admission).to_string()])
+            .args(["--ops-address", &ports.at(ports.ops).to_string()])
+            .args(["--topology", "absent", "--webhook-name", &ports.address.to_string()])
+            .args(arguments)
+            .env("KUBECONFIG", kubeconfig)
+            .env("NO_COLOR", "1");
+        let mut process = ProcessGroup::new(None)?;
+        process.spawn("multigres-operator", command, log)?;
+        Ok(Self { process, may_have_exited: false })
+    }
+
+    pub fn pid(&self) -> u32 {
+        self.process.pids()[0]
+    }
+
+    pub fn runs(&mut self) -> bool {
+        self.process.end().is_none()
+    }
+
+    /// Fails the test if the replica has exited by itself.
+    pub fn assert_no_exit(&mut self) {
+        if let Some(exit) = self.process.end().filter(|_| !self.may_have_exited && !std::thread::panicking())
+        {
+            panic!("the operator has exited, and the test did not cause it: {exit}");
+        }
+    }
+
+    /// Waits without a limit until the replica exits. Returns its status and the end of its log.
+    pub async fn exit(&mut self) -> anyhow::Error {
+        let exit = self.process.first_end().await;
+        self.may_have_exited = true;
+        exit
+    }
+
+    /// Waits for an exit that the test has caused.
+    pub async fn until_ended(&mut self) -> Result<()> {
+        timeout(PATIENCE, self.exit()).await.map(drop).context("the operator does not end")
+    }
+
+    /// Ends the replica as the kubelet would, and waits until it has ended.
+    pub async fn end(&mut self) -> Result<()> {
+        self.assert_no_exit();
+        let asked = Command::new("kill").args(["-TERM", &self.pid().to_string()]).status()?;
+        ensure!(asked.success(), "no process {}", self.pid());
+        self.until_ended().await
+    }
+}
+
+impl Drop for Replica {
+    fn drop(&mut self) {
+        self.assert_no_exit();
+    }
+}
