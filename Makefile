@@ -15,7 +15,8 @@ TESTBED := $(or $(CARGO_TARGET_DIR),target)/debug/testbed
 
 # Scripts from before shellcheck was a part of the lints. All others must pass it.
 UNCHECKED_SCRIPTS := $(addprefix src/build/,bucket_keys.sh check_bucket.sh hang.sh own_image/check.sh own_image/install.sh \
-	parameters/pg_ctl.sh pgpass.sh reload.sh restore.sh restore_wal.sh) tests/fuzz/fuzz.sh \
+	parameters/pg_ctl.sh pgpass.sh reload.sh restore.sh restore_wal.sh) \
+	$(addprefix tests/,demo/demo.sh fuzz/fuzz.sh image/image.sh) \
 	$(addprefix tests/testbed/src/,images/official.sh images/rootfs.sh namespaces.sh)
 SCRIPTS = $(filter-out $(UNCHECKED_SCRIPTS),$(patsubst ./%,%,$(shell \
 	find . \( -name .git -o -name target \) -prune -o -type f \( -name '*.sh' -o -path './.ci/*' \) -print)))
@@ -133,3 +134,23 @@ generate: ## Regenerate the committed files: messages, the chart, the CRDs, depl
 	UPDATE=1 $(CARGO_TEST) --test offline generated_files
 	UPDATE=1 $(CARGO_TEST) --test integration documentation
 	UPDATE=1 $(CARGO_TEST) --test replay generated_entries
+
+.PHONY: crds record-release dist
+
+crds: generate ## The same as generate
+
+record-release: ## Record what COMMIT=… offers, so that a test fails if a later version lacks any of it
+	@[ -n "$(COMMIT)" ] || { echo "name the released commit: make record-release COMMIT=…" >&2; exit 1; }
+	commit=$$(git rev-parse --verify --short=7 '$(COMMIT)^{commit}') && \
+		COMMIT=$$commit $(CARGO_TEST) --test offline -- --ignored compatibility::record_a_release
+
+# PROFILE=dev reuses the build of the tests. BINARIES is a directory with finished binaries, one for each architecture.
+DIST_PROFILE := $(if $(BINARIES),,$(or $(PROFILE),dist))
+dist: HELM ?= $(shell command -v helm)
+dist: $(if $(filter dev,$(DIST_PROFILE)),operator-program) ## Write the files of a release to dist/: binary, plugin, chart, install.yaml. PROFILE=dev is faster, REGISTRY=… is that of the image
+	$(if $(filter-out dev,$(DIST_PROFILE)),MULTIGRES_OPERATOR_COMMIT=$$(git rev-parse --short=12 HEAD) \
+		$(CARGO) build --locked --package multigres-operator --features otlp --profile $(DIST_PROFILE))
+	$(if $(HELM),,$(MAKE) testbed-program)
+	rm -rf dist
+	HELM="$(or $(HELM),$$($(TESTBED) path helm))" deploy/dist.sh dist $(VERSION) \
+		$(if $(BINARIES),"$(BINARIES)"/*,$(or $(CARGO_TARGET_DIR),target)/$(DIST_PROFILE:dev=debug)/multigres-operator)

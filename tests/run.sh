@@ -3,6 +3,7 @@
 #
 # A failed build ends the run. After a failed test, the other phases still run. Phases overlap only where one of them
 # mostly waits, because tests with time limits fail if they get too little CPU time.
+# shellcheck disable=SC2317,SC2329 # `phase` calls the functions.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 
@@ -71,15 +72,17 @@ conduct() {
     "${cargo_test[@]}" --test offline -- --ignored conduct:: "${skipped[@]}"
 }
 
+# Background jobs ignore Ctrl-C.
+trap 'kill 0' INT
 mkdir -p "$logs"
 rm -rf "$logs/evidence" "$logs/e2e.log" "$phases"
 
 phase "format, testbed, shellcheck" target format-check shellcheck || finish
 
 phase "  programs and images" "${CARGO_TARGET_DIR:-target}/debug/testbed" build --clients ${TESTBED_REAL:+--real} &
-programs=$!
+building=$!
 phase "build the operator" "${cargo_test[@]}" --no-run --test e2e || finish
-wait "$programs" || finish
+wait "$building" || finish
 
 beside_e2e >"$logs/beside-e2e.log" 2>&1 &
 beside=$!
