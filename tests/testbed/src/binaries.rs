@@ -212,7 +212,7 @@ impl Tool {
             return Ok(packaged);
         }
         let what = format!("{} ({})", self.name, self.package);
-        cache::make(&path, &what, |unfinished| self.build(&directory, unfinished))
+        cache::make(&path, &what, |unfinished| self.build(&directory.join("module"), unfinished))
             .with_context(|| self.remedy())?;
         Ok(path)
     }
