@@ -3,6 +3,9 @@
 //! Objects are written by server-side apply with a field manager of our own. They are compared first, because an
 //! apply without changes still costs the API server a full write. After a comparison, an object is not read again
 //! until its digest changes.
+//!
+//! New objects are applied too. A create is not cheaper for the API server, and would make the operator an `Update`
+//! manager of the fields, so that a later apply could not remove them.
 
 mod comparisons;
 mod drift;

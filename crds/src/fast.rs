@@ -2,7 +2,7 @@
 //!
 //! A large cluster has thousands of names, amounts and access modes. Here they are stored inline or in short lists:
 //! the amounts of a container take one allocation instead of five, and each pool takes five fewer. `parse_short`
-//! reads nearly every quantity, which saved up to a twentieth of the time to validate large clusters.
+//! reads nearly every quantity without the cost of the general parser.
 //! `CommonPrefix` saves an allocation for each name.
 //!
 //! To remove a type, let it contain a `String`, a `BTreeMap` or a `Vec`, and drop `compact_str`, `litemap` or

@@ -8,10 +8,8 @@
 //! - [`distinct_names`] decides for most clusters that no two objects would get the same name, without computing
 //!   the names.
 //!
-//! The goals in `docs/performance.md` are 40 µs of CPU for a small review and 3 ms for one of 620 KB. When it was
-//! introduced, the tokenizer saved a third of the time for the mutation of large objects, a tenth for their
-//! validation, and a fifth for decoding any object. The schema check saves a walk of `jsonschema` through each new
-//! object. The check of names saved an eighth of a small review and a sixth of a large one.
+//! Most of the time of a large review goes into tokenizing it and into creating and freeing its types, so another
+//! JSON reader would not be faster. The schema check saves a walk of `jsonschema` through each new object.
 //!
 //! To remove the tokenizer, let `Json` wrap a `serde_json::Value` or `RawValue` with the same methods, and drop
 //! simd-json. To remove the schema check, let `Schema::read` deserialize if `Schema::violations` finds nothing. A

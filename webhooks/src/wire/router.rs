@@ -4,6 +4,8 @@
 //! reviews are decided on separate threads, so that they do not delay others and can time out. As many run in
 //! parallel as there are cores; more would need more memory without being faster. A panic affects only one request.
 //!
+//! Large bodies are read as they arrive, and wait in memory. If their senders had to wait, they would resume late.
+//!
 //! There are no tower layers, because each of them would be copied for every request, and its future moved.
 
 #[cfg(test)]
