@@ -12,12 +12,14 @@ pub mod kind;
 pub mod labels;
 pub mod names;
 pub mod quantity;
+pub mod range;
 pub mod resolve;
 pub mod revision;
 pub mod schedule;
 pub mod schema;
 pub mod v1alpha1;
 
+mod deprecated;
 mod fast;
 
 pub use fast::ShortString;

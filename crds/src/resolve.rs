@@ -15,6 +15,7 @@ mod placement;
 mod pools;
 mod topology;
 
+pub use crate::deprecated::resolve::*;
 pub use backups::{backup, backup_location, backup_setting, configured_backup_location, default_backup};
 pub use children::{
     ChildField, ChildType, Children, children, children_without_shards, is_managed, section_is_managed,

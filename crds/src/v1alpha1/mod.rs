@@ -16,6 +16,7 @@ mod status;
 mod topo_server;
 mod volumes;
 
+pub use crate::deprecated::v1alpha1::*;
 pub use backup::*;
 pub use cluster::*;
 pub use common::*;
