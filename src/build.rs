@@ -8,6 +8,7 @@
 
 pub mod internal_tls;
 pub mod ports;
+pub mod ranges;
 pub mod secrets;
 
 mod bucket_check;

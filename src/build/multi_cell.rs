@@ -50,7 +50,7 @@ impl Build for MultiCell {
 }
 
 fn gateway_service(cell: &MultiCell, metadata: ObjectMeta, labels: &Labels) -> Service {
-    let wanted = &cell.spec.multi_gateway.service;
+    let wanted = &super::ranges::service(&cell.spec.multi_gateway.service);
     let type_ = wanted.type_.unwrap_or_default();
     let port = wanted.port.unwrap_or(defaults::GATEWAY_SERVICE_PORT);
     let metadata = ObjectMeta { annotations: unless_empty(&wanted.annotations), ..metadata };

@@ -16,7 +16,7 @@ use multigres_crds::v1alpha1::PodSettings;
 
 use super::object::selector;
 use super::ports::{ETCD_METRICS, EXPORTER_METRICS, METRICS, PGCTLD_METRICS};
-use super::{Environment, Manifest};
+use super::{Environment, Manifest, ranges};
 
 /// Label with the name of a namespace, which Kubernetes sets.
 const NAMESPACE_NAME: &str = "kubernetes.io/metadata.name";
@@ -41,7 +41,7 @@ pub fn gateway_policy(
     env: &Environment,
     ports: Vec<i32>,
 ) -> Option<Manifest> {
-    let clients = pods.network_policy.as_ref()?.clients.clone();
+    let clients = ranges::peers(&pods.network_policy.as_ref()?.clients);
     let clients = NetworkPolicyIngressRule {
         // An absent list allows all clients.
         from: Some(clients).filter(|peers| !peers.is_empty()),
@@ -77,7 +77,7 @@ fn metrics_clients(pods: &PodSettings) -> Option<NetworkPolicyIngressRule> {
     let clients = &pods.observability.as_ref()?.clients;
     // An empty list would allow all clients.
     (!clients.is_empty()).then(|| NetworkPolicyIngressRule {
-        from: Some(clients.clone()),
+        from: Some(ranges::peers(clients)),
         ports: Some([METRICS, PGCTLD_METRICS, EXPORTER_METRICS, ETCD_METRICS].map(tcp).into()),
     })
 }

@@ -8,6 +8,7 @@ use multigres_crds::v1alpha1::{
 };
 
 use super::{Consequence, Disruption};
+use crate::build::ranges;
 
 /// Lists the changes that restrict clients.
 pub fn restricted(before: &Children, after: &Children) -> Vec<Consequence> {
@@ -71,7 +72,8 @@ fn exposure(old: &GatewayService, new: &GatewayService) -> Option<String> {
     let (old_type, new_type) = (old.type_.unwrap_or_default(), new.type_.unwrap_or_default());
     let lost = match (old_type, new_type) {
         (ServiceType::LoadBalancer, ServiceType::LoadBalancer) => {
-            let is_narrower = narrows(&old.load_balancer_source_ranges, &new.load_balancer_source_ranges);
+            let [old, new] = [old, new].map(|service| ranges::service(service).load_balancer_source_ranges);
+            let is_narrower = narrows(&old, &new);
             let line = "clients outside of the new loadBalancerSourceRanges cannot connect";
             return is_narrower.then(|| line.to_owned());
         }
@@ -100,7 +102,7 @@ fn policy(old: &MultiCellSpec, new: &MultiCellSpec) -> Vec<String> {
         _ => {}
     }
     let clients = |policy: Option<&NetworkPolicySettings>| {
-        policy.map(|policy| policy.clients.clone()).unwrap_or_default()
+        policy.map(|policy| ranges::peers(&policy.clients)).unwrap_or_default()
     };
     if narrows(&clients(old), &clients(new)) {
         changes.push("networkPolicy.clients: only these can connect to the gateways from now on");

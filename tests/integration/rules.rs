@@ -263,6 +263,37 @@ fn small(edit: impl FnOnce(&mut Value)) -> String {
     cluster.to_string()
 }
 
+/// The API server of the tests refuses ambiguous ranges, as Kubernetes does from 1.36 on.
+#[tokio::test]
+async fn objects_get_the_network_of_an_ambiguous_range() {
+    let namespace = Installation::shared().await.namespace("rules-ranges").await;
+    let with = |range: &str| {
+        small(|cluster| {
+            let annotations = json!({multigres_crds::range::ANNOTATION: format!("::/0,{range}")});
+            cell(cluster)["spec"]["multiGateway"]["service"] = json!({"type": "LoadBalancer", "loadBalancerSourceRanges": [range], "annotations": annotations});
+            let clients = json!([{"ipBlock": {"cidr": range}}]);
+            cluster["spec"]["networkPolicy"] = json!({"enabled": true, "clients": clients});
+            let clients = json!([{"ipBlock": {"cidr": "0.0.0.0/0", "except": [range]}}]);
+            cluster["spec"]["observability"] = json!({"metrics": true, "clients": clients});
+        })
+    };
+    let output = namespace.apply(&with("10.1.2.3/8")).await.unwrap();
+    assert!(output.contains("10.1.2.3/8 means all of 10.0.0.0/8"), "{output}");
+    converged(&namespace, "small").await;
+    let objects = namespace.must(&["get", "services,networkpolicies", "-o", "jsonpath={.items}"]).await;
+    for expected in [
+        r#""loadBalancerSourceRanges":["10.0.0.0/8"]"#,
+        r#"source-ranges":"::/0,10.0.0.0/8""#,
+        r#""cidr":"10.0.0.0/8""#,
+        r#""except":["10.0.0.0/8"]"#,
+    ] {
+        assert!(objects.contains(expected), "{expected}: {objects}");
+    }
+    // The advice of the warning locks out no client.
+    let output = namespace.apply(&with("10.0.0.0/8")).await.unwrap();
+    assert!(!output.contains("connect") && !output.contains("means all of"), "{output}");
+}
+
 /// The volume is expanded online, as the warning says.
 #[tokio::test]
 async fn a_failed_expansion_of_backup_volumes_can_be_reverted() {

@@ -5,6 +5,7 @@
 //! ignores old errors, and sorts the findings.
 
 mod adoption;
+mod ambiguous_ranges;
 mod availability;
 mod backups;
 pub mod child_protection;
@@ -180,6 +181,7 @@ pub const WARNINGS: &[Rule] = &[
     availability::W25,
     availability::W06,
     open_gateways::W10,
+    ambiguous_ranges::W32,
     internal_tls::W30,
     observability::W29,
     backups::W11,

@@ -89,11 +89,7 @@ pub const REFUSED_BY_API_SERVER: &[fn(&mut Value)] = &[
     |c| annotated(c, "a", &"x".repeat(262_144)),
     |c| *service(c) = json!({"type": "ClusterIP", "annotations": {RANGES: "10.0.0.0/8"}}),
     |c| *service(c) = json!({"type": "LoadBalancer", "annotations": {RANGES: "10.0.0.0/8,"}}),
-    |c| *service(c) = json!({"type": "LoadBalancer", "annotations": {RANGES: "10.1.2.3/8"}}),
     |c| *service(c) = json!({"type": "LoadBalancer", "loadBalancerSourceRanges": ["10.0.0.0/33"]}),
-    |c| *service(c) = json!({"type": "LoadBalancer", "loadBalancerSourceRanges": ["10.1.2.3/8"]}),
-    |c| *service(c) = json!({"type": "LoadBalancer", "loadBalancerSourceRanges": ["10.0.0.0/08"]}),
-    |c| *service(c) = json!({"type": "LoadBalancer", "loadBalancerSourceRanges": ["::ffff:1.2.3.4/104"]}),
     |c| {
         *service(c) = json!({"annotations": {
             "service.kubernetes.io/topology-mode": "Auto", "service.kubernetes.io/topology-aware-hints": "auto",
@@ -132,7 +128,6 @@ pub const REFUSED_BY_API_SERVER: &[fn(&mut Value)] = &[
     |c| volume(c)["resources"]["requests"]["storage"] = json!(0),
     |c| admit(c, &json!({})),
     |c| admit(c, &json!({"ipBlock": {"cidr": "10.0.0.1"}})),
-    |c| admit(c, &json!({"ipBlock": {"cidr": "10.1.2.3/8"}})),
     |c| admit(c, &json!({"ipBlock": {"cidr": "10.0.0.0/8", "except": ["11.0.0.0/16"]}})),
     |c| scraped_every(c, "30"),
 ];
@@ -198,21 +193,14 @@ pub const CASES: &[Case] = &[
         )],
     ),
     ("C23", |c| *service(c) = json!({"loadBalancerSourceRanges": [" 10.0.0.0/8", "2001:db8::/32"]}), &[]),
+    ("C23", |c| *service(c) = json!({"loadBalancerSourceRanges": ["10.1.2.3/8", "10.0.0.0/08"]}), &[]),
     (
         "C23",
-        |c| *service(c) = json!({"loadBalancerSourceRanges": ["10.1.2.3/8"]}),
-        &[(
-            "Invalid",
-            "spec.cells.templates[0].spec.multiGateway.service.loadBalancerSourceRanges[0]",
-            "use 10.0.0.0/8 or 10.1.2.3/32",
-        )],
+        |c| *service(c) = json!({"type": "LoadBalancer", "annotations": {RANGES: "::/0, 10.1.2.3/8"}}),
+        &[],
     ),
     ("C23", |c| admit(c, &json!({"ipBlock": {"cidr": "10.1.2.3/32"}})), &[]),
-    (
-        "C23",
-        |c| admit(c, &json!({"ipBlock": {"cidr": "::ffff:1.2.3.4/104"}})),
-        &[("Invalid", "spec.networkPolicy.clients[0].ipBlock.cidr", "has an IPv4 address in IPv6 form")],
-    ),
+    ("C23", |c| admit(c, &json!({"ipBlock": {"cidr": "::ffff:1.2.3.4/104", "except": ["1.2.3.4/16"]}})), &[]),
     ("C23", |c| scraped_every(c, "1m30s"), &[]),
     (
         "C23",

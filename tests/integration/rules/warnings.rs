@@ -209,6 +209,12 @@ pub const CREATED: &[Warned] = &[
         |c| cell(c)["spec"]["multiGateway"]["service"] = json!({"type": "NodePort"}),
     ),
     (
+        "W32",
+        |c| cell(c)["spec"]["multiGateway"]["service"] = json!({"loadBalancerSourceRanges": ["10.1.2.3/8"]}),
+        "10.1.2.3/8 means all of 10.0.0.0/8; write that, or a smaller range",
+        |c| cell(c)["spec"]["multiGateway"]["service"] = json!({"loadBalancerSourceRanges": ["10.1.2.3/32"]}),
+    ),
+    (
         "W29",
         |c| c["spec"]["observability"] = json!({"metrics": true}),
         "observability.clients is empty: NetworkPolicies let nobody outside of the cluster read its metrics",

@@ -15,8 +15,6 @@ mod sizes;
 
 use std::collections::HashSet;
 
-pub(super) use annotations::SOURCE_RANGES;
-
 use multigres_crds::v1alpha1::{LocalObjectReference, StringMap};
 
 use crate::document::path::Path;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use multigres_crds::kind::ChildKind;
+use multigres_crds::range::{ANNOTATION, Range};
 use multigres_crds::resolve::section_is_managed;
 use multigres_crds::v1alpha1::{GatewayService, ServiceType};
 
@@ -10,7 +11,6 @@ use crate::document::path::FieldPath;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::report::quote;
-use crate::rules::kubernetes::SOURCE_RANGES;
 
 rule!(
     /// A load balancer without TLS and source ranges accepts connections from anyone, and sends passwords and data
@@ -65,7 +65,7 @@ fn open_gateways(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 /// that Kubernetes reads.
 fn source_ranges(service: &GatewayService) -> Vec<&str> {
     let ranges: Vec<&str> = service.load_balancer_source_ranges.iter().map(String::as_str).collect();
-    let annotation = service.annotations.get(SOURCE_RANGES).filter(|_| ranges.is_empty());
+    let annotation = service.annotations.get(ANNOTATION).filter(|_| ranges.is_empty());
     let annotated =
         annotation.into_iter().flat_map(|list| list.split(',')).filter(|range| !range.trim().is_empty());
     ranges.into_iter().chain(annotated).collect()
@@ -73,7 +73,8 @@ fn source_ranges(service: &GatewayService) -> Vec<&str> {
 
 /// True if a range contains all addresses, or half of them.
 fn admits_everybody(range: &str) -> bool {
-    let bits = range.trim().split_once('/').and_then(|(_, bits)| bits.parse::<u8>().ok());
+    let range = Range::corrected(range).map_or_else(|| range.trim().to_owned(), |range| range.to_string());
+    let bits = range.split_once('/').and_then(|(_, bits)| bits.parse::<u8>().ok());
     bits.is_some_and(|bits| bits <= 1)
 }
 

@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::Toleration;
+use multigres_crds::range::{ANNOTATION as SOURCE_RANGES, Range};
 use multigres_crds::v1alpha1::{GatewayService, ServiceType};
 
 use super::placement::toleration;
-use super::ranges::Range;
 use super::refuse;
 use crate::document::path::Path;
 use crate::engine::fields::Fields;
@@ -21,7 +21,6 @@ const MIRROR: &str = "kubernetes.io/config.mirror";
 const TOLERATIONS: &str = "scheduler.alpha.kubernetes.io/tolerations";
 const SECCOMP_OF_POD: &str = "seccomp.security.alpha.kubernetes.io/pod";
 const SECCOMP_OF_CONTAINER: &str = "container.seccomp.security.alpha.kubernetes.io/";
-pub(crate) const SOURCE_RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ranges";
 const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
 const TOPOLOGY_HINTS: &str = "service.kubernetes.io/topology-aware-hints";
 
@@ -102,7 +101,7 @@ pub(super) fn of_service(path: &Path<'_>, service: &GatewayService, report: &mut
             let problem = "is only allowed where the type is LoadBalancer; remove it, or change the type";
             refuse(&path.key(SOURCE_RANGES), ranges, problem, report);
         } else if let Some((range, problem)) = first_problem(ranges) {
-            refuse(&path.key(SOURCE_RANGES), range, &problem, report);
+            refuse(&path.key(SOURCE_RANGES), range, problem, report);
         }
     }
     if let Some((hints, mode)) = text(TOPOLOGY_HINTS).zip(text(TOPOLOGY_MODE)).filter(|(a, b)| a != b) {
@@ -112,7 +111,7 @@ pub(super) fn of_service(path: &Path<'_>, service: &GatewayService, report: &mut
 }
 
 /// The first invalid range of a list, and what is wrong with it.
-fn first_problem(ranges: &str) -> Option<(&str, String)> {
+fn first_problem(ranges: &str) -> Option<(&str, &str)> {
     if ranges.trim().is_empty() {
         return None;
     }
@@ -128,7 +127,7 @@ mod tests {
         for (ranges, wrong) in [
             ("", None),
             (" 10.0.0.0/8, 1.2.3.4/32 ", None),
-            ("10.0.0.0/8,10.1.2.3/8,x", Some("10.1.2.3/8")),
+            ("10.0.0.0/8,10.1.2.3/8,x", Some("x")),
             ("10.0.0.0/8,", Some("")),
         ] {
             assert_eq!(first_problem(ranges).map(|(range, _)| range), wrong, "{ranges}");

@@ -75,8 +75,9 @@ mod tests {
             (json!({"ipBlock": {"cidr": "10.0.0.0/8"}, "podSelector": {}}), &[("Forbidden", ".ipBlock")]),
             (json!({"ipBlock": {"cidr": "10.0.0.1"}}), &[("Invalid", ".ipBlock.cidr")]),
             (json!({"ipBlock": {"cidr": "10.0.0.0/+8"}}), &[("Invalid", ".ipBlock.cidr")]),
-            (json!({"ipBlock": {"cidr": "10.1.2.3/8"}}), &[("Invalid", ".ipBlock.cidr")]),
-            (block("10.0.0.0/8", json!(["10.1.2.3/16"])), &[("Invalid", ".ipBlock.except[0]")]),
+            (json!({"ipBlock": {"cidr": "10.1.2.3/8"}}), &[]),
+            (block("10.0.0.0/8", json!(["10.1.2.3/16"])), &[]),
+            (block("10.1.2.3/8", json!(["10.4.5.6/8"])), &[("Invalid", ".ipBlock.except[0]")]),
             (block("10.0.0.0/8", json!(["10.0.0.0/8"])), &[("Invalid", ".ipBlock.except[0]")]),
             (block("10.0.0.0/8", json!(["11.0.0.0/16"])), &[("Invalid", ".ipBlock.except[0]")]),
             (block("0.0.0.0/0", json!(["::/8"])), &[("Invalid", ".ipBlock.except[0]")]),
@@ -102,8 +103,8 @@ mod tests {
             let policy = json!({"enabled": true, "clients": peers});
             edited(small(), &[edit("/spec", "/networkPolicy", policy)]).to_string()
         };
-        let old = cluster(&["10.0.0.0/8", "10.1.2.3/8"]);
-        for (ranges, errors) in [(&["10.1.2.3/8"][..], 0), (&["10.1.2.3/8", "10.4.5.6/8"], 1)] {
+        let old = cluster(&["10.0.0.0/8", "10.1.2.3"]);
+        for (ranges, errors) in [(&["10.1.2.3"][..], 0), (&["10.1.2.3", "10.4.5.6"], 1)] {
             let new = cluster(ranges);
             let report = judge::cluster(&decode(&new), Some(&decode(&old)), &Context::OFFLINE);
             assert_eq!(report.errors.len(), errors, "{ranges:?}: {report:?}");
