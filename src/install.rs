@@ -159,13 +159,17 @@ struct Installation {
 impl Installation {
     fn new(args: &ManifestsArgs) -> anyhow::Result<Self> {
         let values = args.merged_values()?;
-        Ok(Self {
+        let installation = Self {
             namespace: args.namespace.clone(),
             image: args.image.clone().unwrap_or_else(|| values.image.reference()),
             user: args.user.clone(),
             webhook_url: args.webhook_url.clone(),
             values,
-        })
+        };
+        if let Some(flag) = workload::repeated_flag(&installation) {
+            anyhow::bail!("another value sets {flag} too; remove it from extraArgs");
+        }
+        Ok(installation)
     }
 
     /// True if the operator runs inside the Kubernetes cluster.

@@ -7,6 +7,7 @@ fullnameOverride: ""
 # Pods of the operator. All of them answer admission requests; one of them, the leader, reconciles.
 replicas: 2
 
+# Image of the operator: these parts, or the whole reference as one string, such as r.example/operator:v1.
 image:
   # Registry, without a trailing slash. Empty: the default registry of the container runtime.
   registry: ""
@@ -25,7 +26,8 @@ log:
   # text or json.
   format: text
 
-# Further arguments of the operator, except those that other values set. `multigres-operator run --help` lists them.
+# Further arguments of the operator; `multigres-operator run --help` lists them. Prefer a value if there is one: the log,
+# the certificate, the ports, the namespace and the user can be set only by values.
 extraArgs: []
 # Environment variables of the operator, in the form of a container's `env`.
 extraEnv: []

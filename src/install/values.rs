@@ -67,7 +67,7 @@ section!(Values {
     affinity: Map<String, Value>,
     global: Map<String, Value>,
 });
-section!(Image {
+section!(ImageParts {
     registry: String,
     repository: String,
     tag: String,
@@ -100,6 +100,14 @@ section!(Monitoring {
 });
 section!(PodMonitor { enabled: bool, labels: Texts, interval: String });
 section!(Labeled { enabled: bool, labels: Texts });
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(untagged)]
+#[schemars(with = "ImageParts")]
+pub(super) enum Image {
+    Reference(String),
+    Parts(ImageParts),
+}
 
 #[derive(Debug, Default, PartialEq, Deserialize, Serialize, JsonSchema)]
 pub(super) enum PullPolicy {
@@ -149,6 +157,10 @@ impl Values {
     pub(super) fn merged(overrides: &[Value]) -> anyhow::Result<Self> {
         let mut values = defaults()?;
         for changes in overrides.iter().filter(|changes| !changes.is_null()) {
+            // Parts replace an earlier reference, and still have their defaults.
+            if values["image"].is_string() && changes["image"].is_object() {
+                values["image"] = defaults()?["image"].take();
+            }
             json_patch::merge(&mut values, changes);
         }
         let validator = jsonschema::validator_for(&schema()?)?;
@@ -164,10 +176,27 @@ impl Values {
     }
 }
 
+impl Default for Image {
+    fn default() -> Self {
+        Self::Parts(ImageParts::default())
+    }
+}
+
 impl Image {
+    /// The policy, unless it is the default.
+    pub(super) fn pull_policy(&self) -> Option<&PullPolicy> {
+        match self {
+            Self::Parts(parts) if parts.pull_policy != PullPolicy::IfNotPresent => Some(&parts.pull_policy),
+            _ => None,
+        }
+    }
+
     /// The reference of the image. A digest takes precedence over the tag.
     pub(super) fn reference(&self) -> String {
-        let Self { registry, repository, tag, digest, .. } = self;
+        let ImageParts { registry, repository, tag, digest, .. } = match self {
+            Self::Reference(reference) => return reference.clone(),
+            Self::Parts(parts) => parts,
+        };
         let name = if registry.is_empty() { repository.clone() } else { format!("{registry}/{repository}") };
         if digest.is_empty() {
             format!("{name}:{}", or(tag, env!("CARGO_PKG_VERSION")))
@@ -203,8 +232,18 @@ mod tests {
     }
 
     #[test]
+    fn the_last_form_of_the_image_counts() {
+        let (whole, parts) = (json!({ "image": "r.example/a" }), json!({ "image": { "tag": "t" } }));
+        let reference = |first: &Value, last: &Value| {
+            Values::merged(&[first.clone(), last.clone()]).unwrap().image.reference()
+        };
+        assert_eq!(reference(&parts, &whole), "r.example/a");
+        assert_eq!(reference(&whole, &parts), "multigres-operator:t");
+    }
+
+    #[test]
     fn all_invalid_values_are_named() {
-        let wrong = json!({ "replicas": 0, "image": { "tag": 1 }, "logs": {}, "ops": null });
+        let wrong = json!({ "replicas": -1, "image": { "tag": 1 }, "logs": {}, "ops": null });
         let message = Values::merged(&[wrong]).unwrap_err().to_string();
         for name in ["'/replicas'", "'/image/tag'", "'logs'", "\"ops\""] {
             assert!(message.contains(name), "{name}: {message}");

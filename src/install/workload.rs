@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::values::{PullPolicy, Texts, Values};
+use super::values::{Texts, Values};
 use super::{Installation, NAME, SERVICE_PORT, selector, without_empty};
 
 /// Default port of the metrics and of the readiness.
@@ -126,7 +126,7 @@ fn container(installation: &Installation) -> Value {
     without_empty(json!({
         "name": "operator",
         "image": installation.image,
-        "imagePullPolicy": Some(&values.image.pull_policy).filter(|policy| **policy != PullPolicy::IfNotPresent),
+        "imagePullPolicy": values.image.pull_policy(),
         "args": arguments(installation),
         "env": env,
         "ports": [
@@ -161,6 +161,14 @@ fn arguments(installation: &Installation) -> Vec<String> {
         .chain(installation.certificate_secret().map(|secret| ("certificate-secret", secret)))
         .map(|(name, value)| format!("--{name}={value}"));
     ["run".to_owned()].into_iter().chain(options).chain(values.extra_args.iter().cloned()).collect()
+}
+
+/// A flag that both a value and the further arguments set. The operator would refuse to start.
+pub(super) fn repeated_flag(installation: &Installation) -> Option<&'static str> {
+    let arguments = arguments(installation);
+    let is_repeated =
+        |flag: &&str| arguments.iter().filter(|argument| argument.starts_with(flag)).count() > 1;
+    ["--webhook-address", "--ops-address", "--cluster-domain"].into_iter().find(is_repeated)
 }
 
 /// The API version is the default, but it must be explicit. Otherwise, other appliers would get a conflict about it.

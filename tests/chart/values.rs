@@ -30,6 +30,7 @@ fn every_value_has_the_same_effect_in_the_chart_and_the_manifests_command() {
             ("ClusterRoleBinding//prod", "/roleRef/name".into()),
             json!("prod"),
         ),
+        (json!({ "replicas": 0 }), (deployment, "/spec/replicas".into()), json!(0)),
         (json!({ "replicas": 3 }), (deployment, "/spec/replicas".into()), json!(3)),
         (
             json!({ "image": { "registry": "r.example", "repository": "a/b", "tag": "t" } }),
@@ -41,6 +42,7 @@ fn every_value_has_the_same_effect_in_the_chart_and_the_manifests_command() {
             container("/image"),
             json!("multigres-operator@sha256:ab"),
         ),
+        (json!({ "image": "r.example:5000/a" }), container("/image"), json!("r.example:5000/a")),
         (json!({ "image": { "pullPolicy": "Always" } }), container("/imagePullPolicy"), json!("Always")),
         (json!({ "imagePullSecrets": [{ "name": "s" }] }), pod("/imagePullSecrets/0/name"), json!("s")),
         (
@@ -320,8 +322,8 @@ fn errors_about_invalid_values_name_them() {
     for (values, expected) in [
         (json!({ "replica": 3 }), "replica"),
         (json!({ "replicas": "3" }), "replicas"),
-        (json!({ "replicas": 0 }), "replicas"),
-        (json!({ "image": "multigres-operator:1" }), "image"),
+        (json!({ "replicas": -1 }), "replicas"),
+        (json!({ "image": 1 }), "image"),
         (json!({ "image": { "pullPolicy": "Sometimes" } }), "pullPolicy"),
         (json!({ "log": { "level": "loud" } }), "level"),
         (json!({ "extraArgs": "--topology=absent" }), "extraArgs"),
@@ -340,6 +342,19 @@ fn errors_about_invalid_values_name_them() {
         assert!(error.contains(expected), "{values}: {error}");
         let error = manifests(&with_values(&values)).unwrap_err().to_string();
         assert!(error.contains(expected), "{values}: {error}");
+    }
+}
+
+/// A chart without the values for these flags offered only `extraArgs`.
+#[test]
+fn further_arguments_may_set_what_no_other_value_has_set() {
+    let arguments = "--cluster-domain k8s.example --watch-namespace=shop --drain=5s --grace=5s --webhook-name=a \
+                     --webhook-address=0.0.0.0:9443 --ops-address=0.0.0.0:8080";
+    let mut values = json!({ "extraArgs": arguments.split(' ').collect::<Vec<_>>() });
+    assert_same_objects(&by_name(render(&values).unwrap()), &with_values(&values));
+    values["clusterDomain"] = json!("other.example");
+    for error in [render(&values).unwrap_err(), manifests(&with_values(&values)).unwrap_err().to_string()] {
+        assert!(error.contains("another value sets --cluster-domain too"), "{error}");
     }
 }
 

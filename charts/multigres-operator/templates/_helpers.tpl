@@ -22,6 +22,9 @@
 
 {{- define "multigres-operator.image" -}}
 {{- $image := .Values.image -}}
+{{- if kindIs "string" $image -}}
+{{ $image | toJson }}
+{{- else -}}
 {{- $name := $image.repository -}}
 {{- with $image.registry }}{{ $name = printf "%s/%s" . $image.repository }}{{ end -}}
 {{- if $image.digest -}}
@@ -29,6 +32,11 @@
 {{- else -}}
 {{ printf "%s:%s" $name ($image.tag | default .Chart.AppVersion) }}
 {{- end -}}
+{{- end -}}
+{{- end }}
+
+{{- define "multigres-operator.pullPolicy" -}}
+{{- if kindIs "string" .Values.image }}IfNotPresent{{ else }}{{ .Values.image.pullPolicy }}{{ end -}}
 {{- end }}
 
 {{- define "multigres-operator.serviceAccountName" -}}
@@ -56,6 +64,10 @@
 {{- with .Values.serviceAccount.name }}{{ $args = append $args (printf "--user=system:serviceaccount:%s:%s" $.Release.Namespace .) }}{{ end -}}
 {{- range .Values.watchNamespaces }}{{ $args = append $args (printf "--watch-namespace=%s" .) }}{{ end -}}
 {{- with include "multigres-operator.certificateSecret" . }}{{ $args = append $args (printf "--certificate-secret=%s" .) }}{{ end -}}
+{{- range .Values.extraArgs -}}
+{{- $flag := regexFind "^--(webhook-address|ops-address|cluster-domain)" . -}}
+{{- if and $flag (contains $flag (join " " $args)) }}{{ fail (printf "another value sets %s too; remove it from extraArgs" $flag) }}{{ end -}}
+{{- end -}}
 {{- concat $args (.Values.extraArgs | default list) | toJson -}}
 {{- end }}
 

@@ -86,7 +86,7 @@ spec:
       containers:
       - name: operator
         image: {{ include "multigres-operator.image" . }}
-        {{- if ne .Values.image.pullPolicy "IfNotPresent" }}
+        {{- if ne (include "multigres-operator.pullPolicy" .) "IfNotPresent" }}
         imagePullPolicy: {{ .Values.image.pullPolicy }}
         {{- end }}
         args: {{ include "multigres-operator.args" . }}

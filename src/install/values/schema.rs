@@ -6,9 +6,13 @@ use serde_json::{Value, json};
 
 use super::{Values, defaults};
 
-/// Arguments that other values or the chart itself set.
-const OWN_ARGUMENTS: &str = "^--(authority-lifetime|certificate-lifetime|certificate-secret|cluster-domain|grace|drain|kubeconfig|log-format|\
-     log-level|namespace|ops-address|user|watch-namespace|webhook-address|webhook-name)(=|$)";
+/// Arguments that only other values or the chart itself may set.
+const OWN_ARGUMENTS: &str = "^--(authority-lifetime|certificate-lifetime|certificate-secret|kubeconfig|log-format|log-level|\
+     namespace|user)(=|$)";
+
+/// Arguments with an address, and those of them with the port that the pod declares by default.
+const ADDRESSES: [&str; 2] =
+    ["^--(webhook|ops)-address(=|$)", "^--(webhook-address=.*:9443|ops-address=.*:8080)$"];
 
 /// The level of the log, and then those of single modules.
 const LOG_LEVELS: &str = "^(error|warn|info|debug|trace)(,[a-z0-9_:]+=(off|error|warn|info|debug|trace))*$";
@@ -22,10 +26,15 @@ pub fn schema() -> io::Result<Value> {
         schemars::generate::SchemaSettings::draft07().with(|settings| settings.inline_subschemas = true);
     let mut schema = json!(generator.into_generator().into_root_schema_for::<Values>());
     let properties = &mut schema["properties"];
-    properties["extraArgs"]["items"] = json!({ "type": "string", "not": { "pattern": OWN_ARGUMENTS } });
+    properties["extraArgs"]["items"] = json!({
+        "type": "string",
+        "not": { "pattern": OWN_ARGUMENTS },
+        "if": { "pattern": ADDRESSES[0] },
+        "then": { "pattern": ADDRESSES[1] },
+    });
+    properties["image"]["type"] = json!(["object", "string"]);
     properties["log"]["properties"]["level"]["pattern"] = json!(LOG_LEVELS);
     properties["listenAddress"]["pattern"] = json!(LISTEN_ADDRESS);
-    properties["replicas"]["minimum"] = json!(1);
     for port in [&["webhook", "port"][..], &["ops", "port"]] {
         properties[port[0]]["properties"][port[1]]["minimum"] = json!(1);
     }

@@ -62,7 +62,7 @@ spec:
   containers:
   - name: check
     image: {{ include "multigres-operator.image" . }}
-    imagePullPolicy: {{ .Values.image.pullPolicy }}
+    imagePullPolicy: {{ include "multigres-operator.pullPolicy" . }}
     args: ["check-admission", "--namespace={{ $namespace }}"]
     resources: {{ toJson .Values.resources }}
     {{- with .Values.containerSecurityContext }}
