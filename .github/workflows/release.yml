@@ -81,31 +81,17 @@ jobs:
         image="$REGISTRY/multigres-operator"
         docker buildx imagetools create --tag "$image:$version" \
           "$image:$version-amd64" "$image:$version-arm64"
-    - name: The chart
+    - name: The files of the release, with the binaries of the images
       run: |
         version="${GITHUB_REF_NAME#v}"
-        mkdir -p dist
-        sed -i "s#^  registry: .*#  registry: $REGISTRY#" charts/multigres-operator/values.yaml
-        helm package charts/multigres-operator --version "$version" --app-version "$version" --destination dist
-        helm push "dist/multigres-operator-$version.tgz" "oci://$REGISTRY/charts"
-    - name: The plugin for kubectl
-      run: |
-        version="${GITHUB_REF_NAME#v}"
-        cp deploy/krew.yaml dist/multigres.yaml
+        mkdir "$RUNNER_TEMP/binaries"
         for architecture in amd64 arm64; do
           container="$(docker create --platform "linux/$architecture" "$REGISTRY/multigres-operator:$version-$architecture")"
-          docker cp "$container:/usr/local/bin/multigres-operator" kubectl-multigres
-          archive="dist/kubectl-multigres-linux-$architecture.tar.gz"
-          tar -czf "$archive" kubectl-multigres LICENSE
-          sum="$(sha256sum "$archive" | cut -d ' ' -f 1)"
-          sed -i "s#SHA256-$architecture#$sum#" dist/multigres.yaml
+          docker cp "$container:/usr/local/bin/multigres-operator" "$RUNNER_TEMP/binaries/$architecture"
         done
-    - name: The manifests and the checksums
-      run: |
-        version="${GITHUB_REF_NAME#v}"
-        sed "s#image: multigres-operator:$version#image: $REGISTRY/multigres-operator:$version#" deploy/install.yaml > dist/install.yaml
-        grep -q "image: $REGISTRY/" dist/install.yaml
-        (cd dist && sha256sum ./* > SHA256SUMS)
+        make dist BINARIES="$RUNNER_TEMP/binaries" REGISTRY="$REGISTRY"
+    - name: The chart
+      run: helm push "dist/multigres-operator-${GITHUB_REF_NAME#v}.tgz" "oci://$REGISTRY/charts"
     - name: The release
       env:
         GH_TOKEN: ${{ github.token }}
