@@ -96,7 +96,7 @@ impl<'s> Library<'s> {
                 _ => None,
             })),
             Item::Type(alias) => {
-                members.extend(self.type_of(module, &alias.ty).into_iter().flat_map(|to| self.members(to)))
+                members.extend(self.type_of(module, &alias.ty).into_iter().flat_map(|to| self.members(to)));
             }
             _ => {}
         }

@@ -135,10 +135,10 @@ fn inner<'s>(source: &'s Source, module: &str, mut type_: &Type) -> (Option<Loca
         let last = path.path.segments.last().unwrap();
         names.push(last.ident.to_string());
         match &last.arguments {
-            PathArguments::AngleBracketed(list)
-                if let Some(GenericArgument::Type(next)) = list.args.last() =>
+            PathArguments::AngleBracketed(generics)
+                if let Some(GenericArgument::Type(next)) = generics.args.last() =>
             {
-                type_ = next
+                type_ = next;
             }
             _ => return (source.find(module, &path.path), names),
         }
