@@ -130,6 +130,7 @@ image-test: testbed-real ## Build the image without registries, and install the 
 generate: ## Regenerate the committed files: messages, the chart, the CRDs, deploy/install.yaml, generated docs, the fuzz corpus
 	UPDATE=1 $(CARGO_TEST) --test generated
 	UPDATE=1 $(CARGO_TEST) --lib generated_definitions
+	UPDATE=1 $(CARGO_TEST) --test offline the_reference_is_up_to_date
 	UPDATE=1 $(CARGO_TEST) --lib metrics::tests::the_documentation
 	UPDATE=1 $(CARGO_TEST) --test offline generated_files
 	UPDATE=1 $(CARGO_TEST) --test integration documentation

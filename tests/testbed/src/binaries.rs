@@ -69,7 +69,8 @@ static ADDONS_MODULE: Module = module!(
     "gitops/main.go",
     "gitops/argocd.go",
     "gitops/flux.go",
-    "gitops/health.go"
+    "gitops/health.go",
+    "stages/main.go"
 );
 
 /// Packages of conda-forge, in the same minor versions as the modules.
@@ -105,6 +106,8 @@ pub static KUBE_SCHEDULER: Tool =
 pub static KUBECTL: Tool = Tool::kubernetes("kubectl", "k8s.io/kubernetes/cmd/kubectl", KUBERNETES_CLIENT);
 /// Simulates the kubelets of fake nodes.
 pub static KWOK: Tool = Tool::new("kwok", &ADDONS_MODULE, "sigs.k8s.io/kwok/cmd/kwok");
+/// Prints the configuration of KWOK.
+pub static KWOK_STAGES: Tool = Tool::new("kwok-stages", &ADDONS_MODULE, "multigres-testbed/addons/stages");
 
 /// Installs charts.
 pub static HELM: Tool =
@@ -156,8 +159,8 @@ pub static POSTGRES_EXPORTER: Tool = Tool::new(
 );
 
 /// Programs of control planes with fake nodes, in build order.
-pub static CONTROL_PLANE: [&Tool; 6] =
-    [&ETCD, &KUBE_APISERVER, &KUBE_CONTROLLER_MANAGER, &KUBE_SCHEDULER, &KUBECTL, &KWOK];
+pub static CONTROL_PLANE: [&Tool; 7] =
+    [&ETCD, &KUBE_APISERVER, &KUBE_CONTROLLER_MANAGER, &KUBE_SCHEDULER, &KUBECTL, &KWOK, &KWOK_STAGES];
 
 /// Clients for tests, in addition to `kubectl`.
 pub static CLIENTS: [&Tool; 3] = [&GITOPS, &HELM, &ACTIONLINT];

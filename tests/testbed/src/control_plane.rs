@@ -20,7 +20,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use crate::audit::{AUDIT_LOG, AuditLog};
 use crate::background::Background;
 use crate::binaries::{
-    self, ETCD, KUBE_APISERVER, KUBE_CONTROLLER_MANAGER, KUBE_SCHEDULER, KUBECTL, KWOK, Tool,
+    self, ETCD, KUBE_APISERVER, KUBE_CONTROLLER_MANAGER, KUBE_SCHEDULER, KUBECTL, KWOK, KWOK_STAGES, Tool,
 };
 use crate::components::{self, ADMIN, PROVISIONER, User};
 use crate::fake_nodes::{self, PodReadiness};
@@ -299,7 +299,7 @@ impl Options {
             tools.push(&KUBE_CONTROLLER_MANAGER);
         }
         if self.fake_nodes > 0 {
-            tools.extend([&KUBE_SCHEDULER, &KWOK]);
+            tools.extend([&KUBE_SCHEDULER, &KWOK, &KWOK_STAGES]);
         }
         tools
     }

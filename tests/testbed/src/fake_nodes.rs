@@ -14,7 +14,8 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::api::{Api, ObjectMeta, PostParams};
 use kube::runtime::wait::await_condition;
 
-use crate::binaries::KWOK;
+use crate::binaries::{KWOK, KWOK_STAGES};
+use crate::command::run;
 use crate::components::{self, FAKE_KUBELETS};
 use crate::state::State;
 
@@ -28,9 +29,8 @@ pub enum PodReadiness {
     ByHand,
 }
 
-/// KWOK's configuration without automatic readiness. Its default stages set pods ready and remove deleted ones. A
-/// configuration with any stage for pods replaces all of them, so this one contains only the removal.
-const REMOVAL_ONLY: &str = "\
+/// The stage of KWOK that removes deleted pods.
+const REMOVAL: &str = "\
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:
@@ -60,11 +60,11 @@ pub fn kubelets(state: &State, address: IpAddr, readiness: PodReadiness) -> anyh
         // Without leases the nodes would be taken for lost after a minute.
         "--node-lease-duration-seconds=40",
     ]);
-    if readiness == PodReadiness::ByHand {
-        let stages = state.path().join("home").join("stages.yaml");
-        fs::write(&stages, REMOVAL_ONLY)?;
-        command.arg("--config").arg(stages);
-    }
+    let mut stages = Command::new(KWOK_STAGES.path()?);
+    stages.arg("nodes").args((readiness == PodReadiness::Automatic).then_some("pods"));
+    let config = state.config("stages.yaml");
+    fs::write(&config, run(&mut stages)? + REMOVAL)?;
+    command.arg("--config").arg(config);
     Ok(command)
 }
 
