@@ -14,7 +14,8 @@ const MICROMAMBA: &str = "micromamba";
 /// `micromamba` does not exist, or it cannot install the package.
 pub fn program(package: &str, name: &str) -> Option<PathBuf> {
     let root = cache::directory().ok()?.join("conda");
-    let path = root.join(package).join(name);
+    // `env` would take a path with `=` for a variable.
+    let path = root.join(package.replace('=', "-")).join(name);
     if !path.is_file() && Command::new(MICROMAMBA).arg("--version").output().is_err() {
         return None;
     }
