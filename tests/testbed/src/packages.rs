@@ -54,18 +54,19 @@ pub fn shellcheck() -> anyhow::Result<PathBuf> {
     unpacked("shellcheck", "shellcheck")
 }
 
-/// Path of a program of a package. The package is unpacked into the cache, because an installation needs root and may
-/// start a server.
+/// Path of a program of a package. Unless the machine has the program, the package is unpacked into the cache, because
+/// an installation needs root and may start a server.
 fn unpacked(name: &str, package: &str) -> anyhow::Result<PathBuf> {
-    if let Some(supplied) = binaries::supplied(name) {
-        return Ok(supplied);
+    let directories = std::env::var_os("PATH").unwrap_or_default();
+    let mut installed = std::env::split_paths(&directories).map(|directory| directory.join(name));
+    if let Some(found) = binaries::supplied(name).or_else(|| installed.find(|path| path.is_file())) {
+        return Ok(found);
     }
     let path = cache::directory()?.join("packages").join(name);
     let unpack = |unfinished: &Path| unpack(package, &format!("usr/bin/{name}"), unfinished);
     cache::make(&path, name, unpack).with_context(|| {
         format!(
-            "{name} is missing: it comes from the package `{package}` of Debian or Ubuntu; elsewhere, set \
-             KUBEBUILDER_ASSETS to a directory that holds it"
+            "{name} is missing: it comes from the package `{package}` of Debian or Ubuntu; elsewhere, install it"
         )
     })?;
     Ok(path)
