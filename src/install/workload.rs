@@ -163,12 +163,14 @@ fn arguments(installation: &Installation) -> Vec<String> {
     ["run".to_owned()].into_iter().chain(options).chain(values.extra_args.iter().cloned()).collect()
 }
 
-/// A flag that both a value and the further arguments set. The operator would refuse to start.
+/// A flag that both a value and the further arguments set. The operator would refuse to start, or lack permissions.
 pub(super) fn repeated_flag(installation: &Installation) -> Option<&'static str> {
     let arguments = arguments(installation);
-    let is_repeated =
-        |flag: &&str| arguments.iter().filter(|argument| argument.starts_with(flag)).count() > 1;
-    ["--webhook-address", "--ops-address", "--cluster-domain"].into_iter().find(is_repeated)
+    let (of_values, further) = arguments.split_at(arguments.len() - installation.values.extra_args.len());
+    let has = |arguments: &[String], flag: &str| arguments.iter().any(|argument| argument.starts_with(flag));
+    let mut flags =
+        ["--webhook-address", "--ops-address", "--cluster-domain", "--watch-namespace"].into_iter();
+    flags.find(|flag| has(of_values, flag) && has(further, flag))
 }
 
 /// The API version is the default, but it must be explicit. Otherwise, other appliers would get a conflict about it.

@@ -350,11 +350,18 @@ fn errors_about_invalid_values_name_them() {
 fn further_arguments_may_set_what_no_other_value_has_set() {
     let arguments = "--cluster-domain k8s.example --watch-namespace=shop --drain=5s --grace=5s --webhook-name=a \
                      --webhook-address=0.0.0.0:9443 --ops-address=0.0.0.0:8080";
-    let mut values = json!({ "extraArgs": arguments.split(' ').collect::<Vec<_>>() });
+    let values = json!({ "extraArgs": arguments.split(' ').collect::<Vec<_>>() });
     assert_same_objects(&by_name(render(&values).unwrap()), &with_values(&values));
-    values["clusterDomain"] = json!("other.example");
-    for error in [render(&values).unwrap_err(), manifests(&with_values(&values)).unwrap_err().to_string()] {
-        assert!(error.contains("another value sets --cluster-domain too"), "{error}");
+    for (name, value, flag) in [
+        ("clusterDomain", json!("other.example"), "--cluster-domain"),
+        ("watchNamespaces", json!(["other"]), "--watch-namespace"),
+    ] {
+        let mut values = values.clone();
+        values[name] = value;
+        for error in [render(&values).unwrap_err(), manifests(&with_values(&values)).unwrap_err().to_string()]
+        {
+            assert!(error.contains(&format!("another value sets {flag} too")), "{error}");
+        }
     }
 }
 

@@ -65,7 +65,7 @@
 {{- range .Values.watchNamespaces }}{{ $args = append $args (printf "--watch-namespace=%s" .) }}{{ end -}}
 {{- with include "multigres-operator.certificateSecret" . }}{{ $args = append $args (printf "--certificate-secret=%s" .) }}{{ end -}}
 {{- range .Values.extraArgs -}}
-{{- $flag := regexFind "^--(webhook-address|ops-address|cluster-domain)" . -}}
+{{- $flag := regexFind "^--(webhook-address|ops-address|cluster-domain|watch-namespace)" . -}}
 {{- if and $flag (contains $flag (join " " $args)) }}{{ fail (printf "another value sets %s too; remove it from extraArgs" $flag) }}{{ end -}}
 {{- end -}}
 {{- concat $args (.Values.extraArgs | default list) | toJson -}}
