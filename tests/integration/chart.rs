@@ -72,8 +72,7 @@ async fn the_chart_can_be_installed_upgraded_rolled_back_and_removed() {
     helm.must(with(&["install"], &[])).await.unwrap();
 }
 
-/// Earlier charts had the CRDs in Helm's directory `crds/`, so Helm does not own them. The last such chart is
-/// committed, as of commit 2c2692a.
+/// The chart in `tests/revisions/chart` has its CRDs in Helm's directory `crds/`, so Helm does not own them.
 #[tokio::test]
 async fn upgrading_an_earlier_chart_keeps_the_clusters() {
     const EARLIER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/revisions/chart");

@@ -128,11 +128,22 @@ impl Operator {
         std::mem::take(&mut *self.applied.lock().unwrap())
     }
 
-    /// Does `work`, and fails the test as soon as the operator exits in the meantime.
+    /// Restarts the operator if it has lost its Lease, as the kubelet would. These tests cause that on a slow machine,
+    /// because they overload the API server. Any other exit fails the test.
+    pub async fn check(&self) {
+        if self.installation.operator_has_lost_its_lease() {
+            testbed::report("an operator has lost its Lease under a test's load, and is started again");
+            self.installation.stop_operator();
+            self.start().await;
+        }
+        self.installation.assert_no_exit();
+    }
+
+    /// Does `work`, and checks the operator in the meantime.
     pub async fn running<T>(&self, work: impl Future<Output = T>) -> T {
         let checked = async {
             loop {
-                self.installation.assert_no_exit();
+                self.check().await;
                 sleep(OUTAGE).await;
             }
         };

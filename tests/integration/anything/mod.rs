@@ -51,8 +51,12 @@ const QUIET: Duration = Duration::from_secs(12);
 const WINDOWS: usize = 12;
 const REGRESSIONS: &str = include_str!("regressions.txt");
 
+/// Each test of this module keeps two cores busy, so they run one after the other.
+static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
 #[tokio::test]
 async fn anything_in_any_order_ends_in_the_state_of_a_fresh_apply() {
+    let _turn = TURN.lock().await;
     let mut seeds = regressions();
     let asked = number("ANYTHING_SEQUENCES");
     if let Ok(named) = std::env::var("ANYTHING_SEEDS") {
@@ -137,7 +141,7 @@ async fn round(
     for _ in 0..STEPS {
         for world in &mut worlds {
             world.step(operator, requests, &mut report.counts).await;
-            operator.installation.assert_no_exit();
+            operator.check().await;
         }
     }
     for (fault, times) in operator.applied() {

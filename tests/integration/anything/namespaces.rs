@@ -44,6 +44,7 @@ pub async fn delete_all(requests: &Requests, namespaces: &[String], seed: u64) -
 #[tokio::test]
 async fn namespaces_with_clusters_can_be_deleted() {
     const COUNT: usize = 20;
+    let _turn = super::TURN.lock().await;
     let operator = operator().await;
     let requests = Requests(operator.installation.control_plane.client());
     let namespaces: Vec<String> = (0..COUNT).map(|number| format!("goes-{number}")).collect();

@@ -2,6 +2,7 @@
 //! admission and the changes of the operator.
 
 use std::path::Path;
+use std::sync::{Arc, Weak};
 
 use generators::admissible_in;
 use kube::api::{Api, ApiResource, DynamicObject, ListParams};
@@ -10,7 +11,7 @@ use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 use serde_json::{Value, json};
 use testbed::Options;
-use tokio::sync::OnceCell;
+use tokio::sync::Mutex;
 
 use super::{ask, stream, tracked};
 use crate::installation::{Installation, eventually};
@@ -56,11 +57,18 @@ const FLUX: Tool = Tool {
     kubectl_diff: &["diff", "--server-side", "--field-manager=kustomize-controller", "-f", "-"],
 };
 
-/// An installation without nodes, because these tests need no pods.
-async fn installation() -> &'static Installation {
-    static INSTALLATION: OnceCell<Installation> = OnceCell::const_new();
-    let options = || Options { controllers: false, ..Options::default() };
-    INSTALLATION.get_or_init(|| async { Installation::start(options()).await.unwrap() }).await
+/// An installation without nodes, because these tests need no pods. It lives only while a test holds it, because the
+/// polls of its many clusters would slow down all later tests.
+async fn installation() -> Arc<Installation> {
+    static INSTALLATION: Mutex<Weak<Installation>> = Mutex::const_new(Weak::new());
+    let mut shared = INSTALLATION.lock().await;
+    if let Some(running) = shared.upgrade() {
+        return running;
+    }
+    let options = Options { controllers: false, ..Options::default() };
+    let started = Arc::new(Installation::start(options).await.unwrap());
+    *shared = Arc::downgrade(&started);
+    started
 }
 
 /// All samples that are complete clusters.
@@ -205,6 +213,13 @@ impl Tool {
         kubectl.must_with_stdin(["create", "-f", "-"], &stream(&namespaces)).await.unwrap();
     }
 
+    async fn assert_finds_only_real_differences(&self) {
+        let installation = installation().await;
+        self.assert_leaves_no_difference().await;
+        self.assert_removes_fields().await;
+        installation.assert_no_exit();
+    }
+
     async fn assert_leaves_no_difference(&self) {
         let manifests = manifests(self.name);
         self.create_namespaces(&manifests).await;
@@ -242,18 +257,15 @@ impl Tool {
 
 #[tokio::test]
 async fn argo_cd_finds_no_differences() {
-    ARGO_CD.assert_leaves_no_difference().await;
-    ARGO_CD.assert_removes_fields().await;
+    ARGO_CD.assert_finds_only_real_differences().await;
 }
 
 #[tokio::test]
 async fn argo_cd_with_server_side_apply_finds_no_differences() {
-    ARGO_CD_ON_THE_SERVER.assert_leaves_no_difference().await;
-    ARGO_CD_ON_THE_SERVER.assert_removes_fields().await;
+    ARGO_CD_ON_THE_SERVER.assert_finds_only_real_differences().await;
 }
 
 #[tokio::test]
 async fn flux_finds_no_differences() {
-    FLUX.assert_leaves_no_difference().await;
-    FLUX.assert_removes_fields().await;
+    FLUX.assert_finds_only_real_differences().await;
 }

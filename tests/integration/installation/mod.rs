@@ -56,11 +56,12 @@ pub fn binary() -> Command {
 
 /// A control plane with the operator installed.
 pub struct Installation {
+    // Fields are dropped in this order: the operator would exit without its API server.
+    operator: Mutex<Option<Replica>>,
     pub control_plane: ControlPlane,
     pub ports: Ports,
     kubeconfig: PathBuf,
     log: PathBuf,
-    operator: Mutex<Option<Replica>>,
 }
 
 /// Ports of the operator, on the loopback interface.
@@ -130,7 +131,7 @@ impl Installation {
         let control_plane = ControlPlane::start(options).await?;
         let kubeconfig = control_plane.service_account_kubeconfig(NAMESPACE, "multigres-operator").await?;
         let (ports, operator) = (Ports::free_at(address)?, Mutex::new(None));
-        Ok(Self { control_plane, ports, kubeconfig, log: EVIDENCE.log("operator"), operator })
+        Ok(Self { operator, control_plane, ports, kubeconfig, log: EVIDENCE.log("operator") })
     }
 
     async fn install(&self) -> Result<()> {
@@ -200,6 +201,11 @@ impl Installation {
         if let Some(operator) = self.operator().as_mut() {
             operator.assert_no_exit();
         }
+    }
+
+    /// True if the operator has exited because it could not renew its Lease. Only for tests that overload its API server.
+    pub fn operator_has_lost_its_lease(&self) -> bool {
+        self.operator().as_mut().is_some_and(Replica::has_lost_its_lease)
     }
 
     /// True while the operator runs.

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
+use multigres_operator::election::Loss;
 use testbed::ProcessGroup;
 use tokio::time::timeout;
 
@@ -39,6 +40,13 @@ impl Replica {
 
     pub fn runs(&mut self) -> bool {
         self.process.end().is_none()
+    }
+
+    /// True if the replica has exited because the API server did not answer its renewals of the Lease in time.
+    pub fn has_lost_its_lease(&mut self) -> bool {
+        let lost = Loss::NotRenewed.to_string();
+        self.may_have_exited |= self.process.end().is_some_and(|exit| exit.to_string().ends_with(&lost));
+        self.may_have_exited
     }
 
     /// Fails the test if the replica has exited by itself.
