@@ -28,8 +28,9 @@ minutes() {
 
 finish() {
     wait
-    local result=passed
-    if grep -q 'FAILED$' "$phases"; then result=FAILED; fi
+    # A phase that was killed has no line, so the successful ones are counted.
+    local result=FAILED
+    if (($(grep -c ' ok$' "$phases") == $(grep -c '^ *phase "' tests/run.sh))); then result=passed; fi
     printf '\n%-46s %5s\n' "phase (indented: beside the next one)" min
     cat "$phases"
     echo "make test $result in $(minutes $SECONDS) minutes; $(grep -s '^e2e: ' "$logs/e2e.log" || echo 'e2e: not run')"

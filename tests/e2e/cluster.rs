@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, anyhow, ensure};
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::api::{Api, ListParams, PostParams};
 use kube::{Client, ResourceExt};
@@ -260,7 +260,8 @@ impl Cluster {
                 sleep(INTERVAL).await;
             }
         };
-        timeout(PATIENCE, copied).await.with_context(|| format!("{pod} has not all that was acknowledged"))?
+        // Missing rows are a wrong result, so this is not reported as a timeout, which would be retried.
+        timeout(PATIENCE, copied).await.map_err(|_| anyhow!("{pod} has not all that was acknowledged"))?
     }
 
     /// Writes directly to the primary if the status says that writes are served but the client has made none. A
