@@ -32,7 +32,7 @@ fn documents_and_makefile_use_the_image_of_this_version() {
         let images = words.filter(|word| word.starts_with("multigres-operator:"));
         images.map(|image| image.trim_end_matches(['.', ':']).to_owned()).collect::<BTreeSet<_>>()
     };
-    for document in ["README.md", "CHANGELOG.md", "deploy/install.yaml"] {
+    for document in ["README.md", "CHANGELOG.md", "docs/install.md", "deploy/install.yaml"] {
         assert_eq!(named(&read(document)), BTreeSet::from([IMAGE.to_owned()]), "{document}");
     }
     let printed =
