@@ -116,7 +116,7 @@ pub async fn the_archive_stops_growing(bench: &mut Bench) -> anyhow::Result<()> 
     set_backup(cluster, "schedules: [], retention: {full: 1}").await?;
     let episode = Episode::begin(cluster, "rounds of writing and full backups").disrupting_none();
     let (rounds, _load) = (if is_wanted() { repeats().min(20) } else { ROUNDS }, Load::begin());
-    let mut segments = Vec::new();
+    let mut segments: Vec<(usize, Duration)> = Vec::new();
     for round in 1..=rounds {
         let began = Instant::now();
         write_log(cluster).await?;
@@ -125,7 +125,8 @@ pub async fn the_archive_stops_growing(bench: &mut Bench) -> anyhow::Result<()> 
                 .await?;
         ensure!(record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete), "{record:?}");
         until_only_backup(cluster, &part(&record)?).await?;
-        let left = archived_segments(cluster).await?;
+        let most = segments.first().map_or(usize::MAX, |(first, _)| first + SEGMENTS);
+        let left = segments_after_expiry(cluster, most).await?;
         segments.push((left, began.elapsed()));
         cluster.report.note(&format!("round {round} of {rounds}: {left} segments in the archive"));
     }
@@ -324,6 +325,19 @@ pub async fn until_only_backup(cluster: &Cluster, part: &ShardBackup) -> anyhow:
         }
     };
     timeout(PATIENCE, alone).await.context("older backups are not expired")?
+}
+
+/// Number of WAL segments in the archive once there are at most `most`, or after the time limit. pgBackRest removes the
+/// WAL of an expired backup only after it has stopped listing that backup.
+async fn segments_after_expiry(cluster: &Cluster, most: usize) -> anyhow::Result<usize> {
+    let began = Instant::now();
+    loop {
+        let left = archived_segments(cluster).await?;
+        if left <= most || began.elapsed() > PATIENCE {
+            return Ok(left);
+        }
+        sleep(INTERVAL).await;
+    }
 }
 
 /// Number of WAL segments in the archive.
