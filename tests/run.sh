@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # The phases of `make test`, and the minutes of each: run.sh CARGO TEST ARGUMENTS...
 #
-# A failed build ends the run. After a failed test, the other phases still run. Phases overlap only where one of them
-# mostly waits, because tests with time limits fail if they get too little CPU time.
+# A failed build ends the run. After a failed test, the other phases still run. Only builds overlap, because
+# tests with time limits fail if they get too little CPU time.
 # shellcheck disable=SC2317,SC2329 # `phase` calls the functions.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -55,16 +55,6 @@ without_cluster() {
 
 e2e() { "${cargo_test[@]}" --test e2e 2>&1 | tee "$logs/e2e.log"; }
 
-# Work for the CPU time that the real node leaves.
-beside_e2e() {
-    renice --priority 19 --pid "$BASHPID" >/dev/null
-    # The node starts first: it needs both cores for this, and its cargo needs the lock of the target directory.
-    if [[ -n ${TESTBED_REAL:-} ]]; then sleep 15; fi
-    phase "  build the other tests" "${cargo_test[@]}" --no-run --tests
-    phase "  clippy" target clippy
-    phase "  unit tests, and tests without an API server" without_cluster
-}
-
 # The operator's requests in all tests against its permissions, and its logs for readable messages without passwords.
 conduct() {
     local skipped=()
@@ -85,11 +75,10 @@ building=$!
 phase "build the operator" "${cargo_test[@]}" --no-run --test e2e || finish
 wait "$building" || finish
 
-beside_e2e >"$logs/beside-e2e.log" 2>&1 &
-beside=$!
+phase "build the other tests" "${cargo_test[@]}" --no-run --tests || finish
+phase "clippy" target clippy
+phase "unit tests, and tests without an API server" without_cluster
 phase "scenarios on a real node" e2e
-tail --lines=+1 --follow --pid="$beside" "$logs/beside-e2e.log"
-
 phase "tests of the testbed" "${cargo_test[@]}" --test testbed
 phase "integration tests" target integration
 phase "conduct in all tests" conduct
