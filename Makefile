@@ -56,7 +56,7 @@ clippy:
 shellcheck: testbed-program
 	"$$($(TESTBED) path shellcheck)" $(SCRIPTS)
 
-# These tests wait for much of their time, so more of them run at once than there are cores.
+# Some of these tests mostly wait, so more of them run at once than there are cores.
 integration: export RUST_TEST_THREADS ?= $(shell echo $$(($$(nproc) * 2)))
 integration: ## Run the tests against real API servers. ONLY=passwords selects those with this text in their names
 	$(CARGO_TEST) --test integration $(ONLY)

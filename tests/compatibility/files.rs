@@ -1,4 +1,4 @@
-//! What committed files declare: fields of the CRDs, values of the chart, targets of make, metrics, rules and the keys
+//! Reads from committed files: fields of the CRDs, values of the chart, targets of make, metrics, rules and the keys
 //! of SARIF. Other tests compare the generated ones with the program.
 
 use std::fs;

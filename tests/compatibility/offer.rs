@@ -1,4 +1,4 @@
-//! What a version offers, its form as text, and what a later version lacks of it.
+//! The interfaces of a version, their form as text, and their comparison with a later version.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +38,7 @@ impl Offer {
         self.0.iter().map(line)
     }
 
-    /// What a later version lacks: the name of a thing that is gone, or `name: keyword` for a bound that is narrower.
+    /// Breaks in a later version: the name of a thing that is gone, or `name: keyword` for a bound that is narrower.
     /// The parts of a thing that is gone are not listed.
     pub fn broken_by(&self, later: &Self) -> Vec<String> {
         let is_gone = |name: &str| self.0.contains_key(name) && !later.0.contains_key(name);

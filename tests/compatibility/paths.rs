@@ -1,6 +1,6 @@
 //! The public paths of the library crates: modules, items, re-exports, methods, fields, variants and macros.
 //!
-//! Of a signature, only the number of parameters is read.
+//! A signature is reduced to the number of its parameters.
 
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};

@@ -1,4 +1,4 @@
-//! What the source of the binary declares: commands, flags, exit codes, keys of JSON, routes, reasons, labels and the
+//! Reads from the source of the binary: commands, flags, exit codes, keys of JSON, routes, reasons, labels and the
 //! keys of Secrets.
 
 use std::path::Path;

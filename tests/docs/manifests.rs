@@ -50,7 +50,7 @@ fn manifest(block: &Block) -> Option<String> {
         "cell" => "/spec/cells/templates/0",
         "database" => "/spec/databases/templates/0/spec",
         "pool" => "/spec/databases/templates/0/spec/pools/0/primary",
-        _ => panic!("line {}: {place:?} is no place in a cluster", block.line),
+        _ => panic!("line {}: {place:?} is not a place in a cluster", block.line),
     };
     let mut cluster: Value = serde_saphyr::from_str(CLUSTER).unwrap();
     merge(cluster.pointer_mut(pointer).unwrap(), fragment);
