@@ -32,6 +32,7 @@ mod recovery;
 mod render;
 pub mod repository;
 pub mod restore;
+mod shard_map;
 mod topo_server;
 mod topology;
 mod volume;

@@ -40,6 +40,7 @@ mod restore;
 mod rollout;
 mod rotation;
 mod secrets;
+mod shared_gateways;
 mod stalled;
 mod statuses;
 mod stores;

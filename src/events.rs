@@ -47,6 +47,8 @@ pub enum EventReason {
     CohortMemberRemoved,
     /// The orchestrators start in all cells, because the startup of the cluster is complete or took too long.
     BringUpEnded,
+    /// The gateways of the cells were restarted, because a database that shared them has left.
+    GatewaysRestarted,
     /// The topology record of a cell or a database had other values and was corrected.
     TopologyRecordWritten,
     /// The deletion of an object waits, because its topology record cannot be removed yet ([deletion](deletion.md)).

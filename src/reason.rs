@@ -60,6 +60,12 @@ pub enum Reason {
     /// The spec no longer contains something that `deletionProtection` protects. It is kept until the spec contains it
     /// again, or `deletionProtection` is false.
     TurndownBlocked,
+    /// Several databases use the same gateways, which ignore the database that a client names. So writes can reach the
+    /// wrong database. Set `spec.databases.defaultDatabase` to the one that keeps the gateways. Each other database then
+    /// stops once, and gets gateways of its own; see docs/sharding.md.
+    SharedGateways,
+    /// A database leaves the gateways that it shared with others. Its instances and these gateways restart.
+    SeparatingDatabases,
     /// A volume cannot grow, because its StorageClass does not allow it. Set `allowVolumeExpansion: true` in the
     /// StorageClass, or write the former size into the spec.
     VolumeNotExpandable,
@@ -177,6 +183,7 @@ impl Reason {
         matches!(
             self,
             Self::TurndownBlocked
+                | Self::SharedGateways
                 | Self::VolumeNotExpandable
                 | Self::ImmutableField
                 | Self::ImageUnsuitable

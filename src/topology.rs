@@ -25,6 +25,8 @@ mod sql;
 #[cfg(test)]
 pub(crate) mod testing;
 
+use std::collections::BTreeSet;
+
 use async_trait::async_trait;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, TopologyReference, Truth};
 
@@ -88,6 +90,16 @@ pub trait Topology: Send + Sync + 'static {
     /// Removes the record of a shard's database, if this shard is responsible for it and it still has the operator's
     /// values.
     async fn remove_database(&self, _global: &Access, _shard: &MultiShardSpec) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    /// The databases that have a pooler registered in a topology root.
+    async fn registered_databases(&self, _global: &Access) -> Result<BTreeSet<String>, Error> {
+        Err(Error::Absent)
+    }
+
+    /// Removes the records of databases that have left a topology root, and those of their poolers.
+    async fn forget_databases(&self, _global: &Access, _databases: &BTreeSet<String>) -> Result<(), Error> {
         Err(Error::Absent)
     }
 

@@ -39,6 +39,8 @@ pub const DIFFERENTIAL_BACKUPS: i32 = 1;
 
 /// Table group of the short form, and the only one that Multigres v0.1.0 serves.
 pub const TABLE_GROUP: &str = "default";
+/// Key range of a table group's only shard, and the only one that Multigres v0.1.0 serves.
+pub const ALL_KEYS: &str = "0-inf";
 /// Key of the generated password in its Secret.
 pub const PASSWORD_KEY: &str = "password";
 

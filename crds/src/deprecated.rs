@@ -21,6 +21,24 @@ pub mod resolve {
     pub use crate::resolve::PoolFields as MemberRef;
     #[deprecated(note = "use `global_endpoints`")]
     pub use crate::resolve::global_endpoints as global_members;
+
+    /// A field of [`Children`](crate::resolve::Children). Use [`Collected`](crate::resolve::Collected) instead.
+    pub trait ChildField<K> {
+        /// Keeps as many of the children as the field can hold.
+        fn from_list(children: Vec<K>) -> Self;
+    }
+
+    impl<K> ChildField<K> for Vec<K> {
+        fn from_list(children: Vec<K>) -> Self {
+            children
+        }
+    }
+
+    impl<K> ChildField<K> for Option<K> {
+        fn from_list(children: Vec<K>) -> Self {
+            children.into_iter().next()
+        }
+    }
 }
 
 pub mod v1alpha1 {

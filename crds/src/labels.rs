@@ -26,6 +26,8 @@ pub const SHARD: &str = "multigres.com/shard";
 pub const POOL: &str = "multigres.com/pool";
 /// Label: type of the pool.
 pub const POOL_TYPE: &str = "multigres.com/pool-type";
+/// Label of pods and their workloads: `"true"` if they belong to a shard with a topology root of its own.
+pub const UNIT: &str = "multigres.com/unit";
 /// Label: name of the role whose connection settings a Secret contains.
 pub const ROLE: &str = "multigres.com/role";
 /// Label: name of the schedule that created a backup.
@@ -81,6 +83,10 @@ pub enum Component {
     MultiPooler,
     /// Jobs that restore backups.
     Restore,
+    /// The orchestrators of a unit. With the value of the others, their selectors would match these pods too.
+    UnitOrch,
+    /// The gateways of a unit. With the value of the others, their Services would send clients to these pods too.
+    UnitGateway,
 }
 
 impl Component {
@@ -122,6 +128,11 @@ impl Labels {
             .with(DATABASE, shard.database)
             .with(TABLE_GROUP, shard.table_group)
             .with(SHARD, shard.shard)
+    }
+
+    /// Labels of the gateways or orchestrators of a unit.
+    pub fn of_unit(shard: &names::Shard<'_>, component: Component) -> Self {
+        Self::of_shard(shard).of(component).with(UNIT, "true")
     }
 
     /// Changes the component.

@@ -7,6 +7,7 @@ use std::array;
 
 use sha2::{Digest, Sha256};
 
+use crate::defaults;
 use crate::fast::CommonPrefix;
 
 /// Maximum length of the result of [`base`]. With `-pg`, the name of a StatefulSet has at most 52 characters, and
@@ -98,6 +99,11 @@ pub fn role_connection(cluster: &str, database: &str, role: &str) -> String {
     base(&[cluster, database, role]) + "-connection"
 }
 
+/// Name of the ConfigMap with the shard map of a database.
+pub fn shard_map(cluster: &str, database: &str) -> String {
+    base(&[cluster, database]) + "-shards"
+}
+
 /// Name of the MultigresBackup that a schedule creates for a minute, which is written in UTC as `yyyymmddhhmm`.
 pub fn scheduled_backup(cluster: &str, database: &str, schedule: &str, minute: &str) -> String {
     [&base(&[cluster, database, schedule]), "-", minute].concat()
@@ -126,6 +132,68 @@ pub struct Shard<'a> {
 }
 
 impl Shard<'_> {
+    /// True for the only shard of the table group `default`.
+    pub fn is_default(&self) -> bool {
+        self.table_group == defaults::TABLE_GROUP && self.shard == defaults::ALL_KEYS
+    }
+
+    /// The only shard of the table group `default` in the same database.
+    #[must_use]
+    pub fn of_default_group(self) -> Self {
+        Self { table_group: defaults::TABLE_GROUP, shard: defaults::ALL_KEYS, ..self }
+    }
+
+    /// The parts that tell the shard from the others of its cluster. For the only shard of the table group `default`,
+    /// that is its database.
+    pub fn path(&self) -> Vec<&str> {
+        if self.is_default() {
+            vec![self.database]
+        } else {
+            vec![self.database, self.table_group, self.shard]
+        }
+    }
+
+    fn around(&self, before: &[&str], after: &[&str]) -> String {
+        base(&[&[self.cluster], before, &self.path(), after].concat())
+    }
+
+    /// Name of the Secret with the connection settings of the superuser.
+    pub fn connection(&self) -> String {
+        self.around(&[], &[]) + "-connection"
+    }
+
+    /// Name of the Secret with the connection settings of a role.
+    pub fn role_connection(&self, role: &str) -> String {
+        self.around(&[], &[role]) + "-connection"
+    }
+
+    /// Name of the unit's MultiOrch.
+    pub fn orch(&self) -> String {
+        self.around(&["orch"], &[])
+    }
+
+    /// Name of the StatefulSet of the unit's orchestrators in a cell.
+    pub fn multiorch(&self, cell: &str) -> String {
+        self.around(&["multiorch"], &[cell])
+    }
+
+    /// Name of the unit's MultiCell in a cell.
+    pub fn cell(&self, cell: &str) -> String {
+        self.around(&[], &[cell])
+    }
+
+    /// Name of the Deployment and Service of the unit's gateway in a cell.
+    pub fn multigateway(&self, cell: &str) -> String {
+        self.around(&["multigateway"], &[cell])
+    }
+
+    /// The root of the unit below a topology root of its cluster. It has a hash instead of the names, because gateways
+    /// take whatever follows the first `cells/` of a key for the name of a cell.
+    pub fn root(&self, of_cluster: &str) -> String {
+        let hash = hash(&[self.database, self.table_group, self.shard]);
+        of_cluster.chars().chain("/_u".chars()).chain(hash).collect()
+    }
+
     /// Common prefix of the names of the shard's own objects.
     pub fn base(&self) -> ShardBase {
         ShardBase(CommonPrefix::new(base(&[self.cluster, self.database, self.table_group, self.shard])))

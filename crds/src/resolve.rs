@@ -5,6 +5,7 @@
 
 mod backups;
 mod children;
+mod collection;
 pub mod default_values;
 mod gateway;
 mod images;
@@ -13,20 +14,26 @@ mod observability;
 mod parameters;
 mod placement;
 mod pools;
+mod shards;
 mod topology;
+mod units;
 
 pub use crate::deprecated::resolve::*;
 pub use backups::{backup, backup_location, backup_setting, configured_backup_location, default_backup};
 pub use children::{
-    ChildField, ChildType, Children, children, children_without_shards, is_managed, section_is_managed,
-    shards, topology_is_managed,
+    children, children_without_shards, is_managed, section_is_managed, shards, topology_is_managed,
 };
-pub use gateway::reads_port;
+pub use collection::{ChildType, Children, Collected};
+pub use gateway::{gateway, reads_port};
 pub use images::{image_name, image_tag, pgctld_image, pooler_image, postgres_image};
 pub use objects::{ObjectOrigin, each_child, each_object};
 pub use parameters::{
     LIMITS, Limit, MAX_CONNECTIONS, MAX_LOCKS, MAX_WAL_SENDERS, listed_name, log_sizes, parameters, sizing,
 };
 pub use placement::{placement, pool_placement};
-pub use pools::{ContainerRef, Origin, PoolFields, PoolSource, TableGroupSource, key_ranges, table_groups};
+pub use pools::{
+    ContainerRef, Origin, PoolFields, PoolSource, TableGroupSource, key_byte, key_bytes, key_ranges,
+    table_groups,
+};
 pub use topology::{cell_root, global_endpoints, global_topology, internal_tls};
+pub use units::{UnitSource, behind_own_gateways, default_database, has_default_shard, is_unit, units};

@@ -36,7 +36,7 @@ pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option
 pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool) -> Option<Container> {
     // Like poolers, the check does not verify the certificate of an endpoint.
     let s3 = S3Backup { ca_secret_ref: None, ..bucket(shard)?.clone() };
-    let repository = Repository::Bucket { prefix: s3.prefix(&shard.cluster, &shard.database), s3 };
+    let repository = Repository::Bucket { prefix: shard.backup_prefix(&s3), s3 };
     let script = format!("{CONFIGURATION_PATH}/{FILE}");
     let check = Container {
         command: Some(vec!["sh".to_owned(), "-c".to_owned(), format!("[ ! -e {script} ] || sh {script}")]),

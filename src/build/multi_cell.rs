@@ -3,10 +3,10 @@
 use k8s_openapi::api::core::v1::{Container, Lifecycle, LifecycleHandler, Service, ServiceSpec, SleepAction};
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
-use multigres_crds::labels::{self, Labels};
+use multigres_crds::defaults;
+use multigres_crds::labels::Labels;
 use multigres_crds::resolve::reads_port;
 use multigres_crds::v1alpha1::{MultiCell, ServiceType};
-use multigres_crds::{defaults, names};
 
 use super::container::{ComponentContainer, port, with_read_only_root};
 use super::object::{deployment, metadata, service, service_port, unless_empty};
@@ -26,13 +26,8 @@ const DEREGISTRATION_SECONDS: i64 = 5;
 impl Build for MultiCell {
     fn build(&self, env: &Environment) -> Vec<Manifest> {
         let spec = &self.spec;
-        let labels =
-            Labels::new(&spec.cluster, labels::Component::MultiGateway).with(labels::CELL, &spec.cell);
-        let metadata = metadata(
-            names::multigateway(&spec.cluster, &spec.cell),
-            &self.namespace().unwrap_or_default(),
-            labels.object(),
-        );
+        let labels = spec.labels();
+        let metadata = metadata(spec.gateway_name(), &self.namespace().unwrap_or_default(), labels.object());
         let mut template = pod(self, &labels).template();
         let certificate = self.status.as_ref().and_then(|status| status.certificate.as_ref());
         annotate(&mut template, renewed::CERTIFICATE, certificate.and_then(|secret| secret.renewed.as_ref()));

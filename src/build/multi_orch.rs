@@ -3,7 +3,6 @@
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
 use kube::ResourceExt;
 use multigres_crds::labels::{self, Labels};
-use multigres_crds::names;
 use multigres_crds::revision::{REVISION_2, REVISION_4};
 use multigres_crds::v1alpha1::{MultiOrch, MultiOrchSpec, OrchCell};
 
@@ -24,9 +23,9 @@ impl Build for MultiOrch {
 /// One NetworkPolicy for the orchestrators of all cells.
 fn policy(orch: &MultiOrch, env: &Environment) -> Option<Manifest> {
     let spec = &orch.spec;
-    let labels = Labels::new(&spec.cluster, labels::Component::MultiOrch);
+    let labels = spec.labels();
     let namespace = orch.namespace().unwrap_or_default();
-    let metadata = metadata(names::orch(&spec.cluster), &namespace, labels.object());
+    let metadata = metadata(spec.name(), &namespace, labels.object());
     network_policy::policy(metadata, &labels, &spec.cluster, &spec.pods, env)
 }
 
@@ -34,8 +33,8 @@ fn policy(orch: &MultiOrch, env: &Environment) -> Option<Manifest> {
 /// that it has claimed. Other components use its IP address, so there is no Service.
 fn stateful_set(orch: &MultiOrch, cell: &OrchCell) -> StatefulSet {
     let spec = &orch.spec;
-    let name = names::multiorch(&spec.cluster, &cell.name);
-    let labels = Labels::new(&spec.cluster, labels::Component::MultiOrch).with(labels::CELL, &cell.name);
+    let name = spec.stateful_set(&cell.name);
+    let labels = spec.labels().with(labels::CELL, &cell.name);
     let replicas = replicas(&orch.spec, &cell.name);
     let mut template = pod(orch, cell, &labels).template();
     let certificate = orch.status.as_ref().and_then(|status| status.internal_certificate.as_ref());

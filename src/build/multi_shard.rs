@@ -17,7 +17,7 @@ use super::pooler::{self, Pooler};
 use super::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
 use super::{
     Build, Environment, Manifest, Ownership, bucket_check, internal_tls, network_policy, parameters,
-    recovery, volume,
+    recovery, shard_map, volume,
 };
 
 impl Build for MultiShard {
@@ -29,6 +29,7 @@ impl Build for MultiShard {
             network_policy::policy(metadata, &shard.labels, &self.spec.cluster, &self.spec.pods, env);
         let mut manifests: Vec<Manifest> = policy.into_iter().collect();
         manifests.push(Manifest::new(&shard.configuration()));
+        manifests.extend(shard_map::config_map(self));
         manifests.extend(shard.backup_volume());
         manifests.push(disruption_budget(self, instances));
         for pool in &self.spec.pools {
@@ -109,7 +110,7 @@ struct PoolBuilder<'a> {
     spec: &'a ShardPool,
     /// Labels for selectors. They contain only names, because the selector of a StatefulSet cannot change.
     identity: Labels,
-    /// The labels of `identity`, and those that may change: the cell and the type of the pool.
+    /// The labels of `identity`, and those that may change: the cell and the type of the pool, and if the shard is a unit.
     labels: Labels,
 }
 
@@ -118,6 +119,7 @@ impl<'a> PoolBuilder<'a> {
         let identity = shard.labels.clone().with(labels::POOL, &spec.name);
         let labels =
             identity.clone().with(labels::CELL, &spec.cell).with(labels::POOL_TYPE, spec.type_.as_str());
+        let labels = if shard.spec.unit { labels.with(labels::UNIT, "true") } else { labels };
         Self { shard, spec, identity, labels }
     }
 

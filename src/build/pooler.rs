@@ -192,7 +192,7 @@ impl<'a> Pooler<'a> {
     }
 
     fn multipooler(&self) -> Container {
-        let names = self.shard.names();
+        let (names, in_multigres) = (self.shard.names(), self.shard.in_multigres());
         // Use the Service of the instance, not the pod, because gateways do not notice when a pooler's address
         // changes.
         let hostname = format!("$(POD_NAME).{}.svc.{}", self.namespace, self.env.cluster_domain);
@@ -200,8 +200,8 @@ impl<'a> Pooler<'a> {
         let mut args = vec![
             format!("--cell={}", self.pool.cell),
             format!("--database={}", self.shard.database),
-            format!("--table-group={}", self.shard.table_group),
-            format!("--shard={}", self.shard.shard),
+            format!("--table-group={}", in_multigres.table_group),
+            format!("--shard={}", in_multigres.shard),
             format!("--service-id={}-$(POD_INDEX)", names.pooler_service_id(&self.pool.name)),
             format!("--pooler-dir={POOLER_DIR}"),
             format!("--pgctld-addr=localhost:{PGCTLD_GRPC}"),

@@ -21,7 +21,7 @@ pub fn render(cluster: &MultigresCluster, env: &Environment) -> Vec<Manifest> {
 pub fn render_children(children: &Children, env: &Environment) -> Vec<Manifest> {
     let of_kind = |kind| -> Vec<Manifest> {
         with_child_type!(kind, K => {
-            children.of::<K>().iter().flat_map(|child| with_objects(child, env)).collect()
+            children.all::<K>().flat_map(|child| with_objects(child, env)).collect()
         })
     };
     ChildKind::ALL.into_iter().flat_map(of_kind).collect()
@@ -30,7 +30,7 @@ pub fn render_children(children: &Children, env: &Environment) -> Vec<Manifest> 
 /// The manifests of the children themselves.
 pub fn manifests(children: &Children) -> Vec<Manifest> {
     let of_kind = |kind| -> Vec<Manifest> {
-        with_child_type!(kind, K => children.of::<K>().iter().map(Manifest::new).collect())
+        with_child_type!(kind, K => children.all::<K>().map(Manifest::new).collect())
     };
     ChildKind::ALL.into_iter().flat_map(of_kind).collect()
 }

@@ -37,7 +37,7 @@ impl Repository {
     /// The location of this shard's backups.
     pub fn of(shard: &MultiShardSpec) -> Self {
         if let Some(s3) = &shard.backup.s3 {
-            return Self::Bucket { s3: s3.clone(), prefix: s3.prefix(&shard.cluster, &shard.database) };
+            return Self::Bucket { s3: s3.clone(), prefix: shard.backup_prefix(s3) };
         }
         let names = shard.names();
         let template = shard.backup.filesystem.as_ref().map(|volume| &volume.volume_claim_template);

@@ -78,8 +78,8 @@ pub fn restore(shard: &MultiShard, from: &RestoreFrom, source: &Repository) -> V
     data.volume_mounts.get_or_insert_default().push(volume::mount_read_only(PASSWORD, PASSWORD_PATH));
     let mut backup = work.container("backup", &own, OWN, Vec::new());
     backup.env.get_or_insert_default().extend([
-        env("TABLE_GROUP", &spec.table_group),
-        env("SHARD", &spec.shard),
+        env("TABLE_GROUP", spec.in_multigres().table_group),
+        env("SHARD", spec.in_multigres().shard),
         // A changed request results in another backup.
         env("JOB_ID", &format!("restore-{}-{}", shard.uid().unwrap_or_default(), request(from))),
     ]);

@@ -7,9 +7,9 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
 use multigres_certs::SecretData;
+use multigres_crds::defaults;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::v1alpha1::{DatabaseRecord, MultiShard};
-use multigres_crds::{defaults, names};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::object::metadata;
@@ -29,10 +29,10 @@ pub fn password(shard: &MultiShard, password: &str) -> Manifest {
     secret(shard, reference.name.clone(), data).owned(ownership)
 }
 
-/// The Secret with the connection settings for clients. Only the shard that writes the database's topology record
-/// creates it.
+/// The Secret with the connection settings for clients. Only a shard that writes a record of its database
+/// creates one.
 pub fn connection(shard: &MultiShard, record: &DatabaseRecord, password: Option<&str>) -> Manifest {
-    let name = names::connection(&shard.spec.cluster, &shard.spec.database);
+    let name = shard.spec.published_as().connection();
     let data = connection_data(&shard.spec.database, record, password);
     secret(shard, name, data).owned(Ownership::Dependent)
 }
@@ -44,7 +44,7 @@ pub fn role_connection(
     role: &str,
     password: Option<&str>,
 ) -> Manifest {
-    let name = names::role_connection(&shard.spec.cluster, &shard.spec.database, role);
+    let name = shard.spec.published_as().role_connection(role);
     let data = role_data(&shard.spec.database, record, role, password);
     let data = data.into_iter().map(|(key, value)| (key.to_owned(), value.into_bytes()));
     let mut secret = object(shard, name, data.collect());

@@ -82,7 +82,7 @@ pub async fn reconcile(
     let mut next = before.and_then(|backup| backup.next_scheduled.as_ref()).map(|next| next.0);
     // Runs that are due while the cluster is paused are made up afterwards.
     if !shard.spec.paused {
-        next = if shard.spec.database_record.is_some() { follow(shard, cx, next).await } else { None };
+        next = if shard.spec.leads_database() { follow(shard, cx, next).await } else { None };
     }
     let view = view(shard, cx, plan, roles, expected);
     if !shard.spec.paused {

@@ -1,10 +1,11 @@
-//! Starts a new cluster with a single orchestrator.
+//! Starts a new cluster or unit with a single orchestrator.
 //!
 //! If two orchestrators set up the replication of a new shard, they repair its replicas in turns, and each undoes
-//! the work of the other (Multigres v0.1.0). So the MultiOrch of a new cluster is created with `bringUpCell`, which
-//! is removed once all instances of all shards have joined. The field is set only at creation. So neither an
+//! the work of the other (Multigres v0.1.0). So a new MultiOrch is created with `bringUpCell`, which is
+//! removed once all instances of its shards have joined. The field is set only at creation. So neither an
 //! upgrade of the operator nor a new database ever stops a running orchestrator.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
@@ -45,7 +46,7 @@ impl Orchestrators {
 struct ShardsSeen {
     /// The orchestrators of the cluster.
     orchestrators: Orchestrators,
-    /// True if a database of the cluster had data before.
+    /// True if one of their shards had data before.
     has_data: bool,
     /// True if every instance of every shard has joined.
     joined: bool,
@@ -53,33 +54,52 @@ struct ShardsSeen {
     age: Option<Duration>,
 }
 
-/// Limits the MultiOrch to one cell while the cluster starts. Returns the longest time until the limit ends, or
+/// Limits each MultiOrch to one cell while its shards start. Returns the longest time until the first limit ends, or
 /// None if there is no limit.
 pub async fn limit_to_one_cell(
     cluster: &MultigresCluster,
     cx: &Context,
     children: &mut Children,
 ) -> Option<Duration> {
-    let uid = cluster.uid_str();
     // Without a topology client, the operator cannot see when the startup is complete.
-    if cx.topology.is_absent() || cx.bring_ups.has_ended(uid) {
+    if cx.topology.is_absent() {
+        return None;
+    }
+    let mut by_root: HashMap<&str, Vec<&MultiShard>> = HashMap::new();
+    for shard in &children.shards {
+        by_root.entry(&shard.spec.global_topology.root_path).or_default().push(shard);
+    }
+    let mut ends = Vec::new();
+    for orch in children.orch.iter_mut().chain(&mut children.unit_orchs) {
+        let shards = by_root.remove(orch.spec.global_topology.root_path.as_str()).unwrap_or_default();
+        ends.extend(limit(cluster, cx, orch, &shards).await);
+    }
+    ends.into_iter().min()
+}
+
+async fn limit(
+    cluster: &MultigresCluster,
+    cx: &Context,
+    desired: &mut MultiOrch,
+    shards: &[&MultiShard],
+) -> Option<Duration> {
+    let live = find(&cx.stores.orch, Some(desired));
+    if live.as_ref().is_some_and(|live| cx.bring_ups.has_ended(live.uid_str())) {
         return None;
     }
     let managed = resolve::section_is_managed(&cluster.spec, ChildKind::MultiShard);
-    let desired = children.orch.as_ref()?;
-    let live = find(&cx.stores.orch, Some(desired));
-    let seen = observe_shards(cluster, cx, children, live.as_ref());
-    let desired = children.orch.as_mut()?;
+    let seen = observe_shards(cluster, cx, desired, shards, live.as_ref());
     desired.spec.bring_up_cell = cell(desired, &seen).filter(|_| managed);
     if desired.spec.bring_up_cell.is_some() {
         return Some(
             BRING_UP_TIMEOUT.saturating_sub(seen.age.unwrap_or_default()).max(Duration::from_secs(1)),
         );
     }
-    if live.is_some_and(|live| live.spec.bring_up_cell.is_some()) && cx.bring_ups.end(uid) {
-        let note =
+    if live.is_some_and(|live| live.spec.bring_up_cell.is_some() && cx.bring_ups.end(live.uid_str())) {
+        let why =
             if seen.joined { "all instances have joined" } else { "not all instances have joined in time" };
-        let note = format!("Orchestrators start in all cells: {note}");
+        let of = desired.spec.unit.as_ref().map(|unit| format!(" of {unit}")).unwrap_or_default();
+        let note = format!("Orchestrators{of} start in all cells: {why}");
         cx.events.normal(&cluster.object_ref(&()), EventReason::BringUpEnded, note).await;
     }
     None
@@ -88,17 +108,24 @@ pub async fn limit_to_one_cell(
 fn observe_shards(
     cluster: &MultigresCluster,
     cx: &Context,
-    children: &Children,
+    desired: &MultiOrch,
+    shards: &[&MultiShard],
     live: Option<&MultiOrch>,
 ) -> ShardsSeen {
     let shards: Vec<Option<MultiShard>> =
-        children.shards.iter().map(|shard| find(&cx.stores.shards, Some(shard))).collect();
+        shards.iter().map(|shard| find(&cx.stores.shards, Some(*shard))).collect();
     let begun = shards.iter().flatten().filter_map(begun);
     let age = |begun: Timestamp| cx.clock.now().0.duration_since(begun).try_into().unwrap_or_default();
-    let databases = cluster.status.iter().flat_map(|status| status.databases.values());
+    let initialized = if desired.spec.unit.is_some() {
+        // The other shards of its database may have data already.
+        Truth::any(shards.iter().flatten().filter_map(|shard| Some(shard.status.as_ref()?.initialized)))
+    } else {
+        let of_database = |name| Some(cluster.status.as_ref()?.databases.get(name)?.initialized);
+        Truth::any(desired.spec.databases.iter().filter_map(of_database))
+    };
     ShardsSeen {
         orchestrators: Orchestrators::of(live),
-        has_data: databases.into_iter().any(|database| database.initialized == Truth::True),
+        has_data: initialized == Truth::True,
         joined: !shards.is_empty() && shards.iter().all(|shard| shard.as_ref().is_some_and(has_joined)),
         age: begun.min().map(age),
     }

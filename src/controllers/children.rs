@@ -180,7 +180,7 @@ impl Child for MultiCell {
             gateway_available: (survey.ready() > 0).into(),
             topo_server_available: observation.topology,
             ready_replicas: survey.ready(),
-            service_name: multigres_crds::names::multigateway(&self.spec.cluster, &self.spec.cell),
+            service_name: self.spec.gateway_name(),
             certificate: observation.read_secret.clone(),
             internal_certificate: parts.internal_certificate,
             rollout: survey.rollout(None),

@@ -20,7 +20,7 @@ use super::controller::Controlled;
 use super::intervals::{POLL_INTERVAL, cache_poll};
 use super::objects::apply;
 use super::stores::{StoredKind, Stores, find};
-use super::{internal_tls, kept_parts, records, stalled, topology};
+use super::{internal_tls, kept_parts, records, shared_gateways, stalled, topology};
 use crate::build::{self, Manifest, POD_MONITOR};
 use crate::events::EventReason;
 use crate::observe::{ClusterIndex, ObjectKey, Observed};
@@ -69,12 +69,18 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
             troubles.extend(kept_parts::trouble(&kept));
         }
     }
-    let view = view(&cluster, &cx, &children, &manifests, &troubles, &uncached).await;
+    let mut view = view(&cluster, &cx, &children, &manifests, &troubles, &uncached).await;
+    let manages_shards = resolve::section_is_managed(&cluster.spec, ChildKind::MultiShard);
+    let shards = if manages_shards { &children.shards } else { &view.children.shards };
+    let sharing = shared_gateways::reconcile(&cluster, &cx, shards).await;
+    view.troubles.extend(sharing.trouble);
     let status_delay = write_status(&cluster, &cx, &view).await?;
     // Changes of an external etcd trigger no reconciliation, so it is polled.
     let external_poll = (!view.topology_managed).then_some(POLL_INTERVAL);
-    let next_poll =
-        [external_poll, bring_up_ends, status_delay, cache_poll(&uncached)].into_iter().flatten().min();
+    let next_poll = [external_poll, bring_up_ends, sharing.next_poll, status_delay, cache_poll(&uncached)]
+        .into_iter()
+        .flatten()
+        .min();
     Ok(Some(cx.next_reconciliation(Kind::Cluster, &uid, &troubles, next_poll)))
 }
 
@@ -180,8 +186,21 @@ async fn release_or_delete(
 fn has_registered_instances(cx: &Context, cell: &ObjectKey) -> bool {
     let cell = cx.stores.cells.get(&ObjectRef::new(&cell.name).within(&cell.namespace));
     let Some(cell) = cell.filter(|cell| records::has_finalizer(&**cell)) else { return false };
+    let is_in_root = |object: &Observed| match &cell.spec.unit {
+        Some(unit) => {
+            let place = [
+                (labels::DATABASE, &unit.database),
+                (labels::TABLE_GROUP, &unit.table_group),
+                (labels::SHARD, &unit.shard),
+            ];
+            place.iter().all(|(key, value)| object.has_label(key, value))
+        }
+        None => !object.has_label(labels::UNIT, "true"),
+    };
     let is_instance = |key: &ObjectKey, object: &Observed| {
-        ["StatefulSet", "Pod"].contains(&key.kind.as_str()) && object.has_label(labels::CELL, &cell.spec.cell)
+        ["StatefulSet", "Pod"].contains(&key.kind.as_str())
+            && object.has_label(labels::CELL, &cell.spec.cell)
+            && is_in_root(object)
     };
     let namespace = cell.namespace().unwrap_or_default();
     !cx.objects.of_cluster(&namespace, &cell.spec.cluster, is_instance).is_empty()
@@ -222,14 +241,12 @@ async fn view(
     let is_missing = |key: &ObjectKey| cx.objects.get(key).is_none() && !uncached.contains(key);
     let keys = manifests.iter().map(Manifest::key).filter(|key| ChildKind::named(&key.kind).is_some());
     let missing = keys.filter(is_missing);
+    let own_cells = children.cells.iter().filter(|cell| cell.spec.unit.is_none());
     ClusterView {
         topology_managed,
         external_topology,
-        children: Children {
-            topo_server: existing.desired().pop(),
-            ..children_by!(K => existing.all::<K>())
-        },
-        expected_cells: children.cells.iter().map(|cell| cell.spec.cell.clone()).collect(),
+        children: children_by!(K => existing.all::<K>()),
+        expected_cells: own_cells.map(|cell| cell.spec.cell.clone()).collect(),
         expected_databases: expected_databases(children),
         initialized_databases: initialized_databases(cluster),
         missing: missing.map(|key| ChildReference { kind: key.kind.into(), name: key.name.into() }).collect(),
@@ -268,9 +285,11 @@ struct ExistingChildren<'a> {
 
 impl ExistingChildren<'_> {
     /// The children of a managed section, or otherwise the standalone children of the cluster, which may have any
-    /// name.
+    /// name. A standalone topology server is observed as an external one.
     fn all<K: ChildType + StoredKind + Clone>(&self) -> Vec<K> {
-        if resolve::section_is_managed(&self.cluster.spec, K::CHILD_KIND) {
+        if K::CHILD_KIND == ChildKind::TopoServer
+            || resolve::section_is_managed(&self.cluster.spec, K::CHILD_KIND)
+        {
             return self.desired();
         }
         let cached = self.stores.of::<K>().of_cluster(self.cluster);
@@ -280,7 +299,7 @@ impl ExistingChildren<'_> {
     }
 
     fn desired<K: ChildType + StoredKind + Clone>(&self) -> Vec<K> {
-        self.desired.of::<K>().iter().filter_map(|child| self.cached(child)).collect()
+        self.desired.all::<K>().filter_map(|child| self.cached(child)).collect()
     }
 
     /// The cached state of a child. If the child was just created and is not cached yet, its desired state.

@@ -80,8 +80,10 @@ pub struct Context {
     pub reported_backups: ReportedReasons,
     /// Shards that had data at some time.
     pub initialized: InitializedShards,
-    /// Clusters whose startup is complete.
+    /// Orchestrators whose startup is complete.
     pub bring_ups: BringUps,
+    /// The generation of each cluster in which its own topology root had no registration of a unit.
+    pub clean_roots: PerObject<i64>,
     /// The last roles of shards that served writes.
     pub proven_roles: ProvenRoles,
     /// Standbys that an abandoned election left without a primary.

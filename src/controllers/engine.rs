@@ -312,6 +312,7 @@ fn shared_context(
         reported_backups: ReportedReasons::new(&memories, "reported backups"),
         initialized: InitializedShards::new(&memories),
         bring_ups: BringUps::new(&memories),
+        clean_roots: PerObject::new(&memories, "clean roots"),
         proven_roles: ProvenRoles::new(&memories),
         stranded: StrandedStandbys::new(&memories),
         ended_pods: EndedPods::new(&memories),

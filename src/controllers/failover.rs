@@ -158,6 +158,7 @@ fn is_initializing(candidate: &MultiShard, of: &MultiShard) -> bool {
     let initialized = candidate.status.as_ref().map(|status| status.initialized).unwrap_or_default();
     candidate.namespace() == of.namespace()
         && candidate.spec.cluster == of.spec.cluster
+        && candidate.spec.global_topology.root_path == of.spec.global_topology.root_path
         && candidate.uid() != of.uid()
         && candidate.meta().deletion_timestamp.is_none()
         && initialized != Truth::True

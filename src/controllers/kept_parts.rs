@@ -8,7 +8,7 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{self, Children};
 use multigres_crds::v1alpha1::{
-    MultiCell, MultiCellSpec, MultiOrch, MultiShard, MultiShardSpec, MultigresCluster,
+    MultiCell, MultiCellSpec, MultiOrch, MultiOrchSpec, MultiShard, MultiShardSpec, MultigresCluster,
 };
 
 use super::stores::{Stores, controlled};
@@ -43,22 +43,32 @@ pub fn keep(cluster: &MultigresCluster, stores: &Stores, children: &mut Children
                 keep_pools(wanted, &shard, &mut kept);
             } else {
                 kept.children.insert(ObjectKey::of(&shard));
-                keep_database(children.orch.as_mut(), &shard);
                 let spec = MultiShardSpec { paused, ..shard.spec.clone() };
                 children.shards.push(MultiShard { metadata: desired(&shard), spec, status: None });
             }
         }
     }
+    let orchs = controlled(&stores.orch, cluster);
+    if resolve::section_is_managed(&cluster.spec, ChildKind::MultiOrch) {
+        keep_orchs(&orchs, children, paused);
+    }
     if resolve::section_is_managed(&cluster.spec, ChildKind::MultiCell) {
-        let orch = controlled(&stores.orch, cluster).pop();
         for cell in controlled(&stores.cells, cluster) {
+            let root = &cell.spec.global_topology.root_path;
+            let is_removed = !cluster.spec.cells.templates.iter().any(|wanted| wanted.name == cell.spec.cell);
             if children.cells.iter().any(|wanted| wanted.name_any() == cell.name_any())
-                || !is_used(&cell.spec.cell, &children.shards)
+                || in_root(&children.shards, root).next().is_none()
+                || (is_removed && !is_used(&cell.spec.cell, in_root(&children.shards, root)))
             {
                 continue;
             }
-            kept.children.insert(ObjectKey::of(&cell));
-            keep_cell(children.orch.as_mut(), orch.as_ref(), &cell.spec.cell);
+            // The gateways of a unit are reported with its shard.
+            if is_removed {
+                kept.children.insert(ObjectKey::of(&cell));
+            }
+            let is_of_root = |orch: &MultiOrch| orch.spec.global_topology.root_path == *root;
+            let existing = orchs.iter().find(|orch| is_of_root(orch));
+            keep_cell(children.orchs_mut().find(|orch| is_of_root(orch)), existing, &cell.spec.cell);
             let spec = MultiCellSpec { paused, ..cell.spec.clone() };
             children.cells.push(MultiCell { metadata: desired(&cell), spec, status: None });
         }
@@ -83,8 +93,12 @@ pub fn trouble(kept: &Kept) -> Option<Trouble> {
 }
 
 /// True if a cell has instances. A cell is protected only because of them.
-fn is_used(cell: &str, shards: &[MultiShard]) -> bool {
-    shards.iter().flat_map(|shard| &shard.spec.pools).any(|pool| pool.cell == cell)
+fn is_used<'s>(cell: &str, shards: impl Iterator<Item = &'s MultiShard>) -> bool {
+    shards.flat_map(|shard| &shard.spec.pools).any(|pool| pool.cell == cell)
+}
+
+fn in_root<'s>(shards: &'s [MultiShard], root: &'s str) -> impl Iterator<Item = &'s MultiShard> {
+    shards.iter().filter(move |shard| shard.spec.global_topology.root_path == root)
 }
 
 /// The metadata with which a child is created: its name, and the labels that the operator sets.
@@ -108,10 +122,21 @@ fn keep_pools(wanted: &mut MultiShard, existing: &MultiShard, kept: &mut Kept) {
     }
 }
 
-/// Makes the orchestrators continue to manage a database.
-fn keep_database(orch: Option<&mut MultiOrch>, shard: &MultiShard) {
-    if let Some(orch) = orch.filter(|orch| !orch.spec.databases.contains(&shard.spec.database)) {
-        orch.spec.databases.push(shard.spec.database.clone());
+/// Makes the orchestrators continue to manage the shards that are kept.
+fn keep_orchs(existing: &[MultiOrch], children: &mut Children, paused: bool) {
+    if let Some(MultiOrch { spec, .. }) = &mut children.orch {
+        for shard in children.shards.iter().filter(|shard| !shard.spec.unit) {
+            if !spec.databases.contains(&shard.spec.database) {
+                spec.databases.push(shard.spec.database.clone());
+            }
+        }
+    }
+    for orch in existing.iter().filter(|orch| orch.spec.unit.is_some()) {
+        let is_wanted = children.unit_orchs.iter().any(|wanted| wanted.spec.unit == orch.spec.unit);
+        if !is_wanted && in_root(&children.shards, &orch.spec.global_topology.root_path).next().is_some() {
+            let spec = MultiOrchSpec { paused, bring_up_cell: None, ..orch.spec.clone() };
+            children.unit_orchs.push(MultiOrch { metadata: desired(orch), spec, status: None });
+        }
     }
 }
 
@@ -176,7 +201,7 @@ mod tests {
             backups: store(&cluster, &[]),
             topo_server: store(&cluster, &[]),
             admin: store(&cluster, &[]),
-            orch: store(&cluster, before.orch.as_slice()),
+            orch: store(&cluster, &before.all().cloned().collect::<Vec<MultiOrch>>()),
             cells: store(&cluster, &before.cells),
             shards: store(&cluster, &before.shards),
         };
@@ -223,6 +248,20 @@ mod tests {
             cluster.spec.databases.as_mut().unwrap().managed = Some(false);
         };
         assert_eq!(kept(released).0, Kept::default(), "a release removes nothing");
+    }
+
+    #[test]
+    fn a_kept_unit_keeps_its_gateways_and_orchestrators() {
+        let with_unit = |cluster: &mut MultigresCluster| {
+            cluster.spec.databases.as_mut().unwrap().default_database = Some("another".to_owned());
+        };
+        let (_, before) = kept_since(with_unit, |_| {});
+        assert_eq!((before.unit_orchs.len(), before.cells.len()), (1, 4));
+        let (kept, after) =
+            kept_since(with_unit, |cluster| cluster.spec.databases.as_mut().unwrap().templates.clear());
+        assert_eq!(kept.children, before.shards.iter().map(ObjectKey::of).collect());
+        assert_eq!((after.orch, after.unit_orchs), (before.orch, before.unit_orchs));
+        assert_eq!((after.cells, after.shards), (before.cells, before.shards));
     }
 
     #[test]

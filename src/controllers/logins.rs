@@ -11,9 +11,9 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use futures::future::join_all;
 use k8s_openapi::ByteString;
 use kube::Resource;
+use multigres_crds::defaults;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, SecretKeyReference, Truth};
-use multigres_crds::{defaults, names};
 use multigres_webhooks::report::quote;
 
 use super::context::Context;
@@ -148,9 +148,7 @@ async fn write_secrets(
 /// Names of the Secrets of roles: the connection Secret of each application, the user's Secret with its password,
 /// and the Secret of the exporter.
 fn secrets_of(shard: &MultiShard, roles: &[DatabaseRole]) -> Vec<String> {
-    let connections = roles
-        .iter()
-        .map(|role| names::role_connection(&shard.spec.cluster, &shard.spec.database, &role.name));
+    let connections = roles.iter().map(|role| shard.spec.published_as().role_connection(&role.name));
     let passwords = roles.iter().filter_map(|role| Some(role.password_secret_ref.as_ref()?.name.clone()));
     let monitor = shard.spec.has_monitor().then(|| shard.spec.names().monitor());
     connections.chain(passwords).chain(monitor).collect()
@@ -164,7 +162,7 @@ async fn read(
     cx: &Context,
     role: &DatabaseRole,
 ) -> Result<(String, Option<SecretData>), Trouble> {
-    let name = names::role_connection(&shard.spec.cluster, &shard.spec.database, &role.name);
+    let name = shard.spec.published_as().role_connection(&role.name);
     let connection = secrets::read(shard, cx, &name).await?;
     let password = match &role.password_secret_ref {
         Some(reference) => own_password(shard, cx, &role.name, reference).await?,

@@ -14,7 +14,7 @@ use crate::memory::{Memories, PerObject};
 use crate::observe::{Change, Observed, content};
 use crate::status::Trouble;
 
-/// Clusters whose startup is complete. This memory is needed because the caches may not show it yet.
+/// Orchestrators whose startup is complete. This memory is needed because the caches may not show it yet.
 #[derive(Debug)]
 pub struct BringUps(PerObject<()>);
 
@@ -29,7 +29,7 @@ impl BringUps {
         self.0.insert(uid, ()).is_none()
     }
 
-    /// True if the startup of a cluster is complete.
+    /// True if the startup of a MultiOrch is complete.
     pub fn has_ended(&self, uid: &str) -> bool {
         self.0.contains(uid)
     }

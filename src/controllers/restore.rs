@@ -226,21 +226,21 @@ fn has_data(shard: &MultiShard, cx: &Context) -> bool {
 /// such a shard had.
 fn source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Repository> {
     let (cluster, database) = from.source(&shard.spec.cluster, &shard.spec.database);
-    if let Some(repository) = &from.repository {
-        let bucket = repository.s3.clone();
-        let bucket = bucket.map(|s3| Repository::Bucket { prefix: s3.prefix(cluster, database), s3 });
-        let claim = repository.claim.clone();
-        let claim =
-            claim.map(|claim| Repository::Volume { claim: claim.name, path: claim.path, beside: None });
-        return bucket.or(claim);
-    }
-    let namespace = shard.namespace_str();
     let names = names::Shard {
         cluster,
         database,
         table_group: &shard.spec.table_group,
         shard: from.shard.as_deref().unwrap_or(&shard.spec.shard),
     };
+    if let Some(repository) = &from.repository {
+        let bucket = repository.s3.clone();
+        let bucket = bucket.map(|s3| Repository::Bucket { prefix: s3.shard_prefix(&names), s3 });
+        let claim = repository.claim.clone();
+        let claim =
+            claim.map(|claim| Repository::Volume { claim: claim.name, path: claim.path, beside: None });
+        return bucket.or(claim);
+    }
+    let namespace = shard.namespace_str();
     let name = names.name();
     let live = cx.stores.shards.find(|other| {
         other.namespace().as_deref() == Some(namespace)

@@ -3,6 +3,7 @@
 mod departed;
 mod failed_check;
 mod instances;
+mod moving;
 mod steps;
 mod stuck_pod;
 
@@ -22,6 +23,7 @@ use crate::topology::Roles;
 pub use departed::{deregister_removed_poolers, own_members, registered_in};
 pub use failed_check::failed_check;
 pub use instances::{Expected, pods};
+pub use moving::moving;
 pub use steps::{delete, evict, execute_step};
 pub use stuck_pod::stuck_pod;
 

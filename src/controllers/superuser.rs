@@ -6,7 +6,6 @@ use kube::api::{Api, ListParams, Patch};
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
-use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiShard, SecretKeyReference};
 use serde_json::{Value, json};
 
@@ -56,7 +55,7 @@ pub async fn ensure(shard: &MultiShard, cx: &Context, owner: &OwnerReference) ->
 /// Names of the Secrets that a shard maintains: the password Secret, and the connection Secret if this shard writes
 /// it.
 fn managed_secrets(shard: &MultiShard) -> Vec<String> {
-    let connection = || names::connection(&shard.spec.cluster, &shard.spec.database);
+    let connection = || shard.spec.published_as().connection();
     let connection = shard.spec.database_record.is_some().then(connection);
     [shard.spec.password.secret_key_ref.name.clone()].into_iter().chain(connection).collect()
 }
@@ -164,7 +163,7 @@ fn password_changed(shard: &MultiShard) -> Trouble {
         "Key {key} of Secret {name} was changed. PostgreSQL gets the new password as soon as a primary serves. If none does, \
          because pods were restarted in the meantime, write the former password back and delete these pods. Secret {} \
          has it, unless the password is your own.",
-        names::connection(&shard.spec.cluster, &shard.spec.database)
+        shard.spec.published_as().connection()
     );
     Trouble { reason: Reason::PasswordMismatch, message, lasting: !rotation::is_possible(shard) }
 }
@@ -200,7 +199,7 @@ async fn publish_restored(shard: &MultiShard, cx: &Context) {
     let note = format!(
         "Restored Secret {} with the password of Secret {}",
         shard.spec.password.secret_key_ref.name,
-        names::connection(&shard.spec.cluster, &shard.spec.database)
+        shard.spec.published_as().connection()
     );
     cx.events.warning(&shard.object_ref(&()), EventReason::PasswordRestored, note).await;
 }
@@ -300,7 +299,7 @@ async fn offer_password(
 }
 
 async fn published_password(shard: &MultiShard, cx: &Context) -> Result<Option<String>, Trouble> {
-    let connection = read(shard, cx, &names::connection(&shard.spec.cluster, &shard.spec.database)).await?;
+    let connection = read(shard, cx, &shard.spec.published_as().connection()).await?;
     let connection = connection.filter(|secret| has_database_labels(secret, shard));
     Ok(connection.as_ref().and_then(password::published_password))
 }

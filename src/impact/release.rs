@@ -27,11 +27,11 @@ fn why(kind: ChildKind, new: &MultigresClusterSpec) -> String {
 /// Names of the children, as messages contain them.
 fn names(kind: ChildKind, children: &Children) -> Vec<String> {
     match kind {
-        ChildKind::MultiCell => children.cells.iter().map(|cell| cell.spec.cell.clone()).collect(),
+        ChildKind::MultiCell => children.cells.iter().map(|cell| cell.spec.to_string()).collect(),
         ChildKind::MultiShard => {
             children.shards.iter().map(|shard| ShardName::of(&shard.spec).to_string()).collect()
         }
-        kind => with_child_type!(kind, K => children.of::<K>().iter().map(ResourceExt::name_any).collect()),
+        kind => with_child_type!(kind, K => children.all::<K>().map(ResourceExt::name_any).collect()),
     }
 }
 

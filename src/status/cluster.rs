@@ -57,7 +57,7 @@ impl ClusterView {
     fn child_states(&self) -> Vec<ChildState<'_>> {
         let of_kind = |kind: ChildKind| -> Vec<ChildState<'_>> {
             with_child_type!(kind, K => {
-                let children = self.children.of::<K>().iter();
+                let children = self.children.all::<K>();
                 children.map(|K { metadata, status, .. }| ChildState {
                     reference: ChildReference {
                         kind: kind.as_str().to_owned(),
@@ -86,13 +86,8 @@ pub fn cluster_status(view: &ClusterView) -> (MultigresClusterStatus, Vec<Condit
         ),
         service_name: admin.status.as_ref().map(|status| status.service_name.clone()).unwrap_or_default(),
     });
-    let orchestrator = view.children.orch.as_ref().map(|orch| OrchestratorStatus {
-        available: current(
-            orch.metadata.generation,
-            orch.status.as_ref().map(|s| (s.observed_generation, s.available)),
-        ),
-    });
-    let available = availability(view, etcd, &cells, &databases, admin.as_ref(), orchestrator.as_ref());
+    let orchestrator = orchestrator(&view.children);
+    let available = availability(view, etcd, &cells, &databases, admin.as_ref());
     let children = view.child_states();
     let conditions = cluster_conditions(view, &children, available);
     let status = MultigresClusterStatus {
@@ -152,17 +147,36 @@ fn topology(view: &ClusterView) -> Truth {
     }
 }
 
+/// The orchestrators of all topology roots together. If none is to run, those of the cluster's own root.
+fn orchestrator(children: &Children) -> Option<OrchestratorStatus> {
+    let mut running = children.all::<MultiOrch>().filter(|orch| orch.spec.has_pods()).peekable();
+    let available = match running.peek() {
+        Some(_) => Truth::all(running.map(orch_available)),
+        None => orch_available(children.orch.as_ref()?),
+    };
+    Some(OrchestratorStatus { available })
+}
+
+fn orch_available(MultiOrch { metadata, status, .. }: &MultiOrch) -> Truth {
+    current(metadata.generation, status.as_ref().map(|status| (status.observed_generation, status.available)))
+}
+
+fn gateway_available(MultiCell { metadata, status, .. }: &MultiCell) -> Truth {
+    current(
+        metadata.generation,
+        status.as_ref().map(|status| (status.observed_generation, status.gateway_available)),
+    )
+}
+
 fn cells(view: &ClusterView) -> BTreeMap<String, CellStatus> {
     let missing = |name: &String| {
         (name.clone(), CellStatus { gateway_available: Truth::False, topo_server_available: None })
     };
     let mut cells: BTreeMap<String, CellStatus> = view.expected_cells.iter().map(missing).collect();
-    for cell in &view.children.cells {
-        let status = cell.status.as_ref();
-        let reported = status.map(|status| (status.observed_generation, status.gateway_available));
+    for cell in view.children.cells.iter().filter(|cell| cell.spec.unit.is_none()) {
         let observed = CellStatus {
-            gateway_available: current(cell.metadata.generation, reported),
-            topo_server_available: status.and_then(|status| status.topo_server_available),
+            gateway_available: gateway_available(cell),
+            topo_server_available: cell.status.as_ref().and_then(|status| status.topo_server_available),
         };
         cells.insert(cell.spec.cell.clone(), observed);
     }
@@ -188,6 +202,7 @@ fn databases(view: &ClusterView) -> BTreeMap<String, DatabaseStatus> {
             ready_instances: ready,
             serving_writes: if shards.is_empty() { Truth::False } else { serving },
             initialized: initialized(view, name, &shards),
+            shards: shards.iter().filter_map(|shard| shard.spec.address()).collect(),
             backup: over_all(shards.iter().map(|shard| shard.status.as_ref()?.backup.as_ref())),
         };
         (name.clone(), status)

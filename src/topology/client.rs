@@ -2,6 +2,7 @@
 //!
 //! It keeps no connections. Calls are rare, and addresses, certificates and members may change in between.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -268,6 +269,30 @@ impl Topology for Client {
             Some(record) => record.remove(&global.etcd()?).await,
             None => Ok(()),
         }
+    }
+
+    async fn registered_databases(&self, global: &Access) -> Result<BTreeSet<String>, Error> {
+        let mut databases = BTreeSet::new();
+        for cell in global.cells().await? {
+            let poolers = global.of_cell(&cell).poolers().await?;
+            databases.extend(poolers.iter().map(|pooler| pooler.database().to_owned()));
+        }
+        Ok(databases)
+    }
+
+    async fn forget_databases(&self, global: &Access, databases: &BTreeSet<String>) -> Result<(), Error> {
+        for cell in global.cells().await? {
+            let cell = global.of_cell(&cell);
+            let poolers = cell.poolers().await?;
+            let left = poolers.iter().filter(|pooler| databases.contains(pooler.database()));
+            for id in left.filter_map(|pooler| pooler.id.as_ref()) {
+                cell.etcd()?.delete(&pooler_key(&cell.root, id)).await?;
+            }
+        }
+        for database in databases {
+            global.etcd()?.delete(&database_key(&global.root, database)).await?;
+        }
+        Ok(())
     }
 
     async fn remove_pooler(&self, global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {

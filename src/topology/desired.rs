@@ -70,7 +70,7 @@ fn location(backup: &Backup, spec: &MultiShardSpec) -> Location {
         bucket: s3.bucket.clone(),
         region: s3.region.clone(),
         endpoint: s3.endpoint.clone().unwrap_or_default(),
-        key_prefix: s3.prefix(&spec.cluster, &spec.database),
+        key_prefix: spec.backup_prefix(s3),
         use_env_credentials: s3.credentials_secret_ref.is_some(),
     })
 }

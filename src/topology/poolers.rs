@@ -48,7 +48,7 @@ pub async fn login_failure(pooler: &Registered<MultiPooler>) -> Option<LoginFail
 /// Makes a pooler connect to its PostgreSQL, as for the login of a client. The role does not exist, so the result is
 /// an error even if this works.
 pub async fn check_login(pooler: &Registered<MultiPooler>) -> Result<(), Error> {
-    let database = pooler.shard_key.as_ref().map(|shard| shard.database.clone()).unwrap_or_default();
+    let database = pooler.database().to_owned();
     let role = GetAuthCredentialsRequest { database, username: "multigres-operator".to_owned() };
     let GetAuthCredentialsResponse {} = pooler.peer()?.call_any(&CREDENTIALS, role).await?;
     Ok(())
@@ -60,8 +60,14 @@ impl MultiPooler {
         self.hostname.split('.').next().unwrap_or_default()
     }
 
+    /// The name of its database.
+    pub fn database(&self) -> &str {
+        self.shard_key.as_ref().map_or("", |shard| &shard.database)
+    }
+
     /// True if the pooler belongs to this shard.
     pub fn is_of(&self, shard: &MultiShardSpec) -> bool {
+        let shard = shard.in_multigres();
         self.shard_key.as_ref().is_some_and(|key| {
             key.database == shard.database && key.table_group == shard.table_group && key.shard == shard.shard
         })

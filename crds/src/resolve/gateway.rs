@@ -1,11 +1,61 @@
-//! Resolves the Service of a gateway.
+//! Resolves a gateway and its Service.
 
+use super::default_values;
 use crate::defaults;
-use crate::revision::REVISION_4;
-use crate::v1alpha1::GatewayService;
+use crate::revision::{FIRST, REVISION_4};
+use crate::v1alpha1::{
+    CellTemplate, DatabaseTemplateSpec, Gateway, GatewayService, MultigresClusterSpec, ServiceType,
+};
+
+/// The gateway of a cell, or the one that a unit of a database has in this cell.
+pub fn gateway(
+    spec: &MultigresClusterSpec,
+    cell: Option<&CellTemplate>,
+    unit_of: Option<&DatabaseTemplateSpec>,
+) -> Gateway {
+    let mut template = cell.and_then(|cell| cell.spec.multi_gateway.clone()).unwrap_or_default();
+    if let Some(database) = unit_of {
+        let own = database.gateway.as_deref().cloned().unwrap_or_default();
+        template.replicas = own.replicas.or(template.replicas);
+        template.resources = own.resources.or(template.resources);
+        template.service =
+            Some(unit_service(own.service.unwrap_or_default(), template.service.unwrap_or_default()));
+    }
+    let image = template.image.or_else(|| spec.cells.multi_gateway_image.clone());
+    Gateway {
+        image: image.unwrap_or_else(|| defaults::MULTIGRES_IMAGE.to_owned()),
+        replicas: template.replicas.unwrap_or(defaults::GATEWAY_REPLICAS),
+        resources: template.resources.unwrap_or_else(default_values::small_resources),
+        service: gateway_service(
+            template.service.unwrap_or_default(),
+            spec.workload_revision.unwrap_or(FIRST),
+        ),
+        tls: template.tls,
+    }
+}
+
+/// The Service of a unit. It has the type `ClusterIP` by default, because each unit would otherwise cost a load balancer
+/// in each cell. One that is exposed gets the cell's annotations and ranges, which may keep it off the internet.
+fn unit_service(own: GatewayService, cell: GatewayService) -> GatewayService {
+    let type_ = own.type_.unwrap_or(ServiceType::ClusterIP);
+    let is_exposed = type_ != ServiceType::ClusterIP;
+    let (annotations, ranges) = (own.annotations, own.load_balancer_source_ranges);
+    GatewayService {
+        type_: Some(type_),
+        port: own.port.or(cell.port),
+        reads: own.reads.or(cell.reads),
+        ip_family_policy: own.ip_family_policy.or(cell.ip_family_policy),
+        annotations: if is_exposed && annotations.is_empty() { cell.annotations } else { annotations },
+        load_balancer_source_ranges: if is_exposed && ranges.is_empty() {
+            cell.load_balancer_source_ranges
+        } else {
+            ranges
+        },
+    }
+}
 
 /// The Service of a gateway with its defaults. A false `reads` is left out, so that older children stay as they are.
-pub fn gateway_service(service: GatewayService, revision: i32) -> GatewayService {
+fn gateway_service(service: GatewayService, revision: i32) -> GatewayService {
     let has_reads = service.reads.unwrap_or(revision >= REVISION_4);
     GatewayService {
         type_: Some(service.type_.unwrap_or_default()),

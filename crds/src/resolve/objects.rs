@@ -6,6 +6,7 @@ use super::backups::backup_location;
 use super::children::section_is_managed;
 use super::pools::{TableGroupSource, key_ranges, table_groups};
 use super::topology::internal_tls;
+use super::units::{default_database, has_default_shard, is_unit};
 use crate::kind::ChildKind;
 use crate::names;
 use crate::revision::{REVISION_2, REVISION_3, REVISION_4};
@@ -89,10 +90,15 @@ pub fn each_object(cluster: &MultigresCluster, f: &mut dyn FnMut(ObjectOrigin, &
             }
         }
     }
-    let databases = spec.databases.iter().filter(|_| is_managed(ChildKind::MultiShard));
-    let templates = databases.flat_map(|databases| &databases.templates);
-    for (database, template) in templates.enumerate() {
-        each_of_database(name, database, template, spec, f);
+    for (database, template) in spec.databases.iter().flat_map(|databases| &databases.templates).enumerate() {
+        if is_managed(ChildKind::MultiShard) {
+            each_of_database(name, database, template, spec, f);
+        }
+        each_unit(name, template, spec, &mut |group, unit| {
+            each_of_unit(unit, spec, &mut |kind, name| {
+                f(ObjectOrigin::TableGroup { database, group }, kind, name)
+            });
+        });
     }
 }
 
@@ -100,16 +106,28 @@ pub fn each_object(cluster: &MultigresCluster, f: &mut dyn FnMut(ObjectOrigin, &
 pub fn each_child(cluster: &MultigresCluster, f: &mut dyn FnMut(ChildKind, &str)) {
     let Some(name) = cluster.metadata.name.as_deref().filter(|name| !name.is_empty()) else { return };
     let spec = &cluster.spec;
+    let databases = || spec.databases.iter().flat_map(|databases| &databases.templates);
+    let cells = || spec.cells.templates.iter().map(|cell| cell.name.as_str());
     for kind in ChildKind::ALL.into_iter().filter(|kind| section_is_managed(spec, *kind)) {
         match kind {
             ChildKind::TopoServer => f(kind, &names::etcd(name)),
             ChildKind::MultiAdmin => f(kind, &names::admin(name)),
-            ChildKind::MultiOrch => f(kind, &names::orch(name)),
+            ChildKind::MultiOrch => {
+                f(kind, &names::orch(name));
+                for database in databases() {
+                    each_unit(name, database, spec, &mut |_, unit| f(kind, &unit.orch()));
+                }
+            }
             ChildKind::MultiCell => {
-                spec.cells.templates.iter().for_each(|cell| f(kind, &names::cell(name, &cell.name)));
+                cells().for_each(|cell| f(kind, &names::cell(name, cell)));
+                for database in databases() {
+                    each_unit(name, database, spec, &mut |_, unit| {
+                        cells().for_each(|cell| f(kind, &unit.cell(cell)))
+                    });
+                }
             }
             ChildKind::MultiShard => {
-                for database in spec.databases.iter().flat_map(|databases| &databases.templates) {
+                for database in databases() {
                     each_shard(name, database, &mut |_, _, shard| f(kind, shard.base().name()));
                 }
             }
@@ -130,6 +148,38 @@ fn each_shard(
     }
 }
 
+/// Calls `f` with each unit of a database, and the index of its table group.
+fn each_unit(
+    cluster: &str,
+    template: &DatabaseTemplate,
+    spec: &MultigresClusterSpec,
+    f: &mut dyn FnMut(usize, &names::Shard<'_>),
+) {
+    if default_database(spec).is_some() {
+        each_shard(cluster, template, &mut |group, _, shard| {
+            if is_unit(spec, shard) {
+                f(group, shard);
+            }
+        });
+    }
+}
+
+/// The orchestrators and gateways of a unit.
+fn each_of_unit(unit: &names::Shard<'_>, spec: &MultigresClusterSpec, f: &mut dyn FnMut(&'static str, &str)) {
+    let cells = || spec.cells.templates.iter().map(|cell| cell.name.as_str());
+    let policy = spec.has_network_policies().then_some("NetworkPolicy");
+    if section_is_managed(spec, ChildKind::MultiOrch) {
+        let name = unit.orch();
+        ["MultiOrch"].into_iter().chain(policy).for_each(|kind| f(kind, &name));
+        cells().for_each(|cell| f("StatefulSet", &unit.multiorch(cell)));
+    }
+    for cell in cells().filter(|_| section_is_managed(spec, ChildKind::MultiCell)) {
+        f("MultiCell", &unit.cell(cell));
+        let name = unit.multigateway(cell);
+        ["Deployment", "Service"].into_iter().chain(policy).for_each(|kind| f(kind, &name));
+    }
+}
+
 fn each_of_database(
     cluster: &str,
     database: usize,
@@ -137,14 +187,18 @@ fn each_of_database(
     spec: &MultigresClusterSpec,
     f: &mut dyn FnMut(ObjectOrigin, &'static str, &str),
 ) {
-    f(ObjectOrigin::Database { database }, "Secret", &names::connection(cluster, &template.name));
+    let has_units = default_database(spec).is_some();
+    if !has_units || has_default_shard(&template.spec) {
+        f(ObjectOrigin::Database { database }, "Secret", &names::connection(cluster, &template.name));
+        for (role, DatabaseRole { name, .. }) in template.spec.roles.iter().enumerate() {
+            let secret = names::role_connection(cluster, &template.name, name);
+            f(ObjectOrigin::Role { database, role }, "Secret", &secret);
+        }
+    }
     if template.spec.password_secret_ref.is_none() {
         f(ObjectOrigin::Database { database }, "Secret", &names::password(cluster, &template.name));
     }
-    for (role, DatabaseRole { name, .. }) in template.spec.roles.iter().enumerate() {
-        let secret = names::role_connection(cluster, &template.name, name);
-        f(ObjectOrigin::Role { database, role }, "Secret", &secret);
-    }
+    let mut has_map = false;
     let has_policies = spec.has_network_policies();
     let has_backup_volume = backup_location(spec, &template.spec).filesystem.is_some();
     let revision = spec.workload_revision;
@@ -153,6 +207,13 @@ fn each_of_database(
     let has_monitor = revision.is_some_and(|revision| revision >= REVISION_4)
         && exporter.is_some_and(|exporter| exporter.enabled == Some(true));
     each_shard(cluster, template, &mut |group, source, shard| {
+        if has_units && !shard.is_default() {
+            has_map = true;
+            f(ObjectOrigin::TableGroup { database, group }, "Secret", &shard.connection());
+            for (role, DatabaseRole { name, .. }) in template.spec.roles.iter().enumerate() {
+                f(ObjectOrigin::Role { database, role }, "Secret", &shard.role_connection(name));
+            }
+        }
         let mut of_shard = |kind, name: &str| f(ObjectOrigin::TableGroup { database, group }, kind, name);
         let mut base = shard.base();
         of_shard("MultiShard", base.name());
@@ -181,4 +242,7 @@ fn each_of_database(
             of_pool("Service", base.headless());
         }
     });
+    if has_map {
+        f(ObjectOrigin::Database { database }, "ConfigMap", &names::shard_map(cluster, &template.name));
+    }
 }

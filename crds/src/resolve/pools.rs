@@ -1,5 +1,9 @@
 //! Reads the pools of a database, which can be written in two forms.
 
+use std::ops::Range;
+
+use sha2::{Digest, Sha256};
+
 use crate::v1alpha1::{
     Container, DatabaseTemplateSpec, Placement, Pool, PoolType, ShortPool, StringMap, VolumeClaimTemplate,
 };
@@ -206,6 +210,18 @@ fn short_form(entry: usize, pools: &crate::v1alpha1::CellPools) -> impl Iterator
     let primary = primary.map(|fields| pool("primary", fields, Origin::Primary { entry }));
     let replica = replica.map(|fields| pool("replica", fields, Origin::Replica { entry }));
     primary.into_iter().chain(replica)
+}
+
+/// The values of a key's byte that a key range contains: `0..128` for `0-80`. None for a text that is not such a range.
+pub fn key_bytes(range: &str) -> Option<Range<u16>> {
+    let boundary = |text: &str| u8::from_str_radix(text, 16).ok().map(u16::from);
+    let (from, to) = range.split_once('-')?;
+    Some(boundary(from)?..if to == "inf" { 256 } else { boundary(to)? })
+}
+
+/// The byte that decides the shard of a key: the first one of the SHA-256 of its text in UTF-8.
+pub fn key_byte(key: &str) -> u8 {
+    Sha256::digest(key)[0]
 }
 
 /// The key ranges of `shards` shards of equal size: `0-inf` for one, `0-80` and `80-inf` for two.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::common::LocalObjectReference;
 use super::volumes::VolumeClaimTemplate;
-use crate::defaults;
+use crate::{defaults, names};
 
 /// Backups of a database. A database inherits absent settings from the cluster: the location as a whole, `schedules`,
 /// `retention` and `drill` one by one.
@@ -92,6 +92,17 @@ impl S3Backup {
     pub fn prefix(&self, cluster: &str, database: &str) -> String {
         let parts = self.key_prefix.as_deref().into_iter().chain([cluster, database]);
         parts.collect::<Vec<_>>().join("/")
+    }
+
+    /// Prefix of the keys of a shard's backups. It depends on names alone, so that a cluster that is created again
+    /// finds them. Multigres keeps a repository in `multigres` below its prefix, so `shards` cannot be a part of one.
+    pub fn shard_prefix(&self, shard: &names::Shard<'_>) -> String {
+        let prefix = self.prefix(shard.cluster, shard.database);
+        if shard.is_default() {
+            prefix
+        } else {
+            [&prefix, "shards", shard.table_group, shard.shard].join("/")
+        }
     }
 }
 

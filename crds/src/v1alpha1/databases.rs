@@ -8,15 +8,22 @@ use super::backup::{Backup, RestoreFrom};
 use super::common::*;
 use super::pods::*;
 use super::postgresql::PostgresqlSettings;
+use super::unit::UnitGateway;
 use super::volumes::VolumeClaimTemplate;
 use crate::ShortString;
 
 /// The databases of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct DatabasesSection {
     /// If true, the operator creates and manages MultiShards from the templates. Default: true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub managed: Option<bool>,
+    /// The database that the gateways of the cells serve, if its table group `default` has one shard. Every other
+    /// shard gets gateways and orchestrators of its own. Default: the first such database. Cannot be changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 63))]
+    pub default_database: Option<String>,
     /// Images of every database, unless it has its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub images: Option<DatabaseImages>,
@@ -110,6 +117,10 @@ pub struct DatabaseTemplateSpec {
     /// The Prometheus exporter in each instance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postgres_exporter: Option<PostgresExporter>,
+    /// The gateways that each shard has in each cell. The shard that the gateways of the cells serve has none; see
+    /// `defaultDatabase`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gateway: Option<Box<UnitGateway>>,
     /// The pools of each cell: the short form, for a database with a single shard. Set either this or
     /// `tableGroups`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -14,6 +14,7 @@ mod pods;
 mod postgresql;
 mod status;
 mod topo_server;
+mod unit;
 mod volumes;
 
 pub use crate::deprecated::v1alpha1::*;
@@ -31,6 +32,7 @@ pub use pods::*;
 pub use postgresql::*;
 pub use status::*;
 pub use topo_server::*;
+pub use unit::*;
 pub use volumes::*;
 
 /// The version of the API in this module.

@@ -1,5 +1,7 @@
 //! `MultiCell`: a failure domain with its own gateway.
 
+use std::fmt;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
@@ -9,6 +11,9 @@ use super::common::*;
 use super::gateway::{GatewayService, GatewayTls};
 use super::pods::*;
 use super::status::{ReadSecret, RolloutStatus, Truth};
+use super::unit::Unit;
+use crate::labels::{self, Component, Labels};
+use crate::names;
 
 /// A failure domain of a cluster, with its own gateway.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -40,6 +45,10 @@ pub struct MultiCellSpec {
     #[schemars(length(min = 1, max = 63))]
     #[x_kube(validation = ("self == oldSelf", "cell cannot be changed"))]
     pub cell: String,
+    /// The only shard that the gateway serves. Absent for the gateway of the cluster's own topology root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[x_kube(validation = ("self == oldSelf", "unit cannot be changed"))]
+    pub unit: Option<Box<Unit>>,
     /// The global topology.
     pub global_topology: TopologyReference,
     /// The topology of this cell, on the global etcd or on its own.
@@ -67,6 +76,33 @@ pub struct MultiCellSpec {
     /// While true, the operator writes nothing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
+}
+
+impl MultiCellSpec {
+    /// Name of the gateway's Deployment and Service.
+    pub fn gateway_name(&self) -> String {
+        match &self.unit {
+            Some(unit) => unit.names(&self.cluster).multigateway(&self.cell),
+            None => names::multigateway(&self.cluster, &self.cell),
+        }
+    }
+
+    /// Labels of the gateway's objects.
+    pub fn labels(&self) -> Labels {
+        let labels = match &self.unit {
+            Some(unit) => Labels::of_unit(&unit.names(&self.cluster), Component::UnitGateway),
+            None => Labels::new(&self.cluster, Component::MultiGateway),
+        };
+        labels.with(labels::CELL, &self.cell)
+    }
+}
+
+/// The cell, and its unit: `us-east-1`, or `us-east-1 of orders`.
+impl fmt::Display for MultiCellSpec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.cell)?;
+        self.unit.iter().try_for_each(|unit| write!(f, " of {unit}"))
+    }
 }
 
 /// A gateway with all values resolved.

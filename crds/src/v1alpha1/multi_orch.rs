@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 use super::common::*;
 use super::pods::*;
 use super::status::{ReadSecret, RolloutStatus, Truth};
+use super::unit::Unit;
+use crate::labels::{Component, Labels};
+use crate::names;
 
 /// The orchestrators of a cluster, one set of pods per cell.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -34,6 +37,10 @@ pub struct MultiOrchSpec {
     #[schemars(length(min = 1, max = 63))]
     #[x_kube(validation = ("self == oldSelf", "cluster cannot be changed"))]
     pub cluster: String,
+    /// The only shard that the orchestrators manage. Absent for those of the cluster's own topology root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[x_kube(validation = ("self == oldSelf", "unit cannot be changed"))]
+    pub unit: Option<Box<Unit>>,
     /// The global topology.
     pub global_topology: TopologyReference,
     /// Image of multiorch.
@@ -77,6 +84,37 @@ pub struct MultiOrchSpec {
     /// While true, the operator writes nothing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
+}
+
+impl MultiOrchSpec {
+    /// Name of the MultiOrch that a cluster creates, and of its NetworkPolicy.
+    pub fn name(&self) -> String {
+        match &self.unit {
+            Some(unit) => unit.names(&self.cluster).orch(),
+            None => names::orch(&self.cluster),
+        }
+    }
+
+    /// Name of the orchestrators' StatefulSet in a cell.
+    pub fn stateful_set(&self, cell: &str) -> String {
+        match &self.unit {
+            Some(unit) => unit.names(&self.cluster).multiorch(cell),
+            None => names::multiorch(&self.cluster, cell),
+        }
+    }
+
+    /// Labels of the orchestrators' objects in all cells.
+    pub fn labels(&self) -> Labels {
+        match &self.unit {
+            Some(unit) => Labels::of_unit(&unit.names(&self.cluster), Component::UnitOrch),
+            None => Labels::new(&self.cluster, Component::MultiOrch),
+        }
+    }
+
+    /// True if any orchestrator is to run.
+    pub fn has_pods(&self) -> bool {
+        self.replicas > 0 && !self.databases.is_empty()
+    }
 }
 
 /// A cell in which orchestrators run.

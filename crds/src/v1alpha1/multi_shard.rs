@@ -7,11 +7,12 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::backup::{Backup, RestoreFrom};
+use super::backup::{Backup, RestoreFrom, S3Backup};
 use super::common::*;
 use super::databases::{DatabaseRole, PoolType};
 use super::pods::*;
 use super::status::{BackupStatus, ReadSecret, RolloutStatus, Truth};
+use super::unit::{ShardAddress, Unit};
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
 use crate::names;
 use crate::revision::{REVISION_3, REVISION_4};
@@ -57,9 +58,14 @@ pub struct MultiShardSpec {
     #[schemars(length(min = 1, max = 16))]
     #[x_kube(validation = ("self == oldSelf", "shard cannot be changed"))]
     pub shard: String,
+    /// True if the shard has a topology root, gateways and orchestrators of its own. Its poolers then run as the shard
+    /// `0-inf` of the table group `default`, the only one that Multigres v0.1.0 serves.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unit: bool,
     /// The global topology.
     pub global_topology: TopologyReference,
-    /// The Database record of the topology, the connection Secrets and the roles. Set only for the shard that writes them.
+    /// The Database record of the topology, the connection Secrets and the roles. Every unit has one. Of the
+    /// shards of a database in one topology root, only one has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database_record: Option<DatabaseRecord>,
     /// Copies of a commit that are needed before it is acknowledged. Multigres reads it when the shard is bootstrapped.
@@ -68,7 +74,7 @@ pub struct MultiShardSpec {
     pub durability_policy: DurabilityPolicy,
     /// The password of the superuser `postgres`.
     pub password: Password,
-    /// Backups of this shard. Only the shard with the Database record uses the schedules and the drill.
+    /// Backups of this shard. Only the leading shard of a database uses the schedules.
     pub backup: Backup,
     /// The backup from which the shard is restored. Ignored once the shard has data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -116,7 +122,7 @@ impl MultiShardSpec {
     }
 }
 
-/// Settings that exist once per database, not once per shard.
+/// Settings that exist once for a database in a topology root.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DatabaseRecord {
@@ -142,6 +148,15 @@ pub struct DatabaseRecord {
     #[schemars(length(max = 50))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub roles: Vec<DatabaseRole>,
+    /// The shard that leads the database: it runs the schedules, and generates the passwords of the roles. Absent for
+    /// that shard itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lead: Option<Box<Unit>>,
+    /// All shards of the database, for the ConfigMap with the shard map. Set only for the leading shard of a database
+    /// that has other shards than the one of the table group `default`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 1280))]
+    pub shards: Vec<ShardAddress>,
 }
 
 /// Location of the superuser's password.
@@ -212,6 +227,44 @@ impl MultiShardSpec {
             table_group: &self.table_group,
             shard: &self.shard,
         }
+    }
+
+    /// The shard as Multigres knows it. Every unit is the only shard of the table group `default` there.
+    pub fn in_multigres(&self) -> names::Shard<'_> {
+        if self.unit { self.names().of_default_group() } else { self.names() }
+    }
+
+    /// The shard after which the connection Secrets and the prefix of the backups are named. The shards of a database
+    /// that are not units share those of the table group `default`.
+    pub fn published_as(&self) -> names::Shard<'_> {
+        if self.unit { self.names() } else { self.names().of_default_group() }
+    }
+
+    /// Prefix of the keys of the shard's backups in a bucket.
+    pub fn backup_prefix(&self, s3: &S3Backup) -> String {
+        s3.shard_prefix(&self.published_as())
+    }
+
+    /// True for the shard that does what is done once for its database.
+    pub fn leads_database(&self) -> bool {
+        self.database_record.as_ref().is_some_and(|record| record.lead.is_none())
+    }
+
+    /// True if Multigres v0.1.0 can run the shard's poolers.
+    pub fn can_serve(&self) -> bool {
+        self.in_multigres().is_default()
+    }
+
+    /// The address for clients, if the shard has one.
+    pub fn address(&self) -> Option<ShardAddress> {
+        let record = self.database_record.as_ref().filter(|_| self.can_serve())?;
+        Some(ShardAddress {
+            table_group: self.table_group.clone(),
+            key_range: self.shard.clone(),
+            host: record.host.clone(),
+            port: record.port,
+            secret: self.published_as().connection(),
+        })
     }
 }
 

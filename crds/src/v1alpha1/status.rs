@@ -8,6 +8,8 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::unit::ShardAddress;
+
 /// An observed fact. `Unknown` until it has been observed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
@@ -63,6 +65,8 @@ pub const PROGRESSING: &str = "Progressing";
 pub const STALLED: &str = "Stalled";
 /// Condition of a cell, and of its cluster, that is true if the certificate of its gateway expires soon.
 pub const CERTIFICATE_EXPIRING: &str = "CertificateExpiring";
+/// Condition of a cluster that is true while its gateways can send a client to another database than the one it names.
+pub const SHARED_GATEWAYS: &str = "SharedGateways";
 
 /// The condition of a type.
 pub fn condition<'c>(conditions: &'c [Condition], type_: &str) -> Option<&'c Condition> {
@@ -173,6 +177,10 @@ pub struct DatabaseStatus {
     /// none has. While it is `False`, the major version of PostgreSQL can be changed.
     #[serde(default)]
     pub initialized: Truth,
+    /// The shard map: the address of each shard for clients.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 1280))]
+    pub shards: Vec<ShardAddress>,
     /// Backups, over all shards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupStatus>,

@@ -35,6 +35,11 @@ pub struct TopoServerSpec {
     #[schemars(length(min = 1, max = 63))]
     #[x_kube(validation = ("self == oldSelf", "cluster cannot be changed"))]
     pub cluster: String,
+    /// The cell whose topology this etcd stores. Absent for the global topology.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 63))]
+    #[x_kube(validation = ("self == oldSelf", "cell cannot be changed"))]
+    pub cell: Option<String>,
     /// Image of etcd.
     #[schemars(length(min = 1, max = 512))]
     pub image: String,

@@ -74,8 +74,10 @@ impl Child for MultiShard {
         }
         // Without a topology client, there is nothing to poll.
         let has_poolers = roles.has_poolers();
-        let awaits =
-            rollout::stuck_pod(self, cx).or_else(|| plan.awaits()).or_else(|| volumes::growing(self, cx));
+        let awaits = rollout::moving(self, cx)
+            .or_else(|| rollout::stuck_pod(self, cx))
+            .or_else(|| plan.awaits())
+            .or_else(|| volumes::growing(self, cx));
         let proven = proven_roles(self, cx, &roles, &expected);
         let shown = proven.as_ref().unwrap_or(&roles);
         let (serving, following) = (serving(shown), following(shown, &expected.names));

@@ -64,7 +64,9 @@ pub async fn registered_in(cell: &MultiCell, cx: &Context, global: &Access) -> O
         return None;
     }
     for shard in cx.stores.shards.state() {
-        let belongs = shard.namespace() == cell.namespace() && shard.spec.cluster == cell.spec.cluster;
+        let belongs = shard.namespace() == cell.namespace()
+            && shard.spec.cluster == cell.spec.cluster
+            && shard.spec.global_topology.root_path == cell.spec.global_topology.root_path;
         if !belongs || shard.meta().deletion_timestamp.is_some() {
             continue;
         }

@@ -8,6 +8,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
 use multigres_crds::v1alpha1::MultiShard;
 
+use super::moving::move_instances;
 use crate::api_error;
 use crate::client;
 use crate::controllers::context::Context;
@@ -20,6 +21,9 @@ use crate::status::Trouble;
 
 /// Executes the planned step, if there is one.
 pub async fn execute_step(shard: &MultiShard, cx: &Context, plan: &ChildPlan) -> Result<(), Trouble> {
+    if move_instances(shard, cx).await? {
+        return Ok(());
+    }
     shrink_leftovers(cx, plan).await?;
     let Some(step) = &plan.rollout.step else { return Ok(()) };
     let taken = match step {

@@ -6,10 +6,10 @@ use multigres_crds::resolve::Children;
 use multigres_crds::v1alpha1::*;
 use multigres_webhooks::report::quote;
 
-use super::{ChildState, ClusterView};
+use super::{ChildState, ClusterView, gateway_available, orch_available};
 use crate::backup::BACKED_UP;
 use crate::reason::Reason;
-use crate::status::conditions::{ConditionState, paused, reconciling};
+use crate::status::conditions::{ConditionState, Trouble, paused, reconciling};
 
 /// The condition `Available`, which is true if everything in the spec serves. Components without pods are ignored.
 pub(super) fn availability(
@@ -18,22 +18,40 @@ pub(super) fn availability(
     cells: &BTreeMap<String, CellStatus>,
     databases: &BTreeMap<String, DatabaseStatus>,
     admin: Option<&AdminStatus>,
-    orchestrator: Option<&OrchestratorStatus>,
 ) -> ConditionState {
     // All kinds are listed, so that the compiler reports a new one. Shards are covered by their databases.
-    let Children { topo_server: _, admin: admin_server, orch, cells: gateways, shards: _ } = &view.children;
+    let Children {
+        topo_server: _,
+        cell_topo_servers: _,
+        admin: admin_server,
+        orch,
+        unit_orchs,
+        cells: gateways,
+        shards: _,
+    } = &view.children;
     let scaled_to_zero = |name: &str| {
-        gateways.iter().any(|cell| cell.spec.cell == name && cell.spec.multi_gateway.replicas == 0)
+        gateways.iter().any(|MultiCell { spec, .. }| {
+            spec.unit.is_none() && spec.cell == name && spec.multi_gateway.replicas == 0
+        })
     };
     let mut parts = vec![("The topology server".to_owned(), etcd)];
     if admin_server.as_ref().is_some_and(|admin| admin.spec.replicas > 0) {
         parts.extend(admin.map(|admin| ("The admin server".to_owned(), admin.available)));
     }
-    if orch.as_ref().is_some_and(|orch| orch.spec.replicas > 0 && !orch.spec.databases.is_empty()) {
-        parts.extend(orchestrator.map(|orch| ("The orchestrator".to_owned(), orch.available)));
+    for orch in orch.iter().chain(unit_orchs).filter(|orch| orch.spec.has_pods()) {
+        let of = orch.spec.unit.as_ref().map(|unit| format!(" of {unit}")).unwrap_or_default();
+        parts.push((format!("The orchestrator{of}"), orch_available(orch)));
     }
     for (name, cell) in cells.iter().filter(|(name, _)| !scaled_to_zero(name)) {
         parts.push((format!("The gateway of cell {}", quote(name)), cell.gateway_available));
+    }
+    for cell in gateways.iter().filter(|cell| cell.spec.multi_gateway.replicas > 0) {
+        if let Some(unit) = &cell.spec.unit {
+            parts.push((
+                format!("The gateway of {unit} in cell {}", quote(&cell.spec.cell)),
+                gateway_available(cell),
+            ));
+        }
     }
     for (name, database) in databases {
         parts.push((format!("Database {}", quote(name)), database.serving_writes));
@@ -83,6 +101,11 @@ pub(super) fn cluster_conditions(
     let mut conditions = vec![ready, available, progressing, reconciling, stalled];
     if let Some(blocked) = view.troubles.iter().find(|trouble| trouble.reason == Reason::TurndownBlocked) {
         conditions.push(ConditionState::new("TurndownBlocked", true, blocked.reason, &blocked.message));
+    }
+    let is_sharing =
+        |trouble: &&Trouble| matches!(trouble.reason, Reason::SharedGateways | Reason::SeparatingDatabases);
+    if let Some(shared) = view.troubles.iter().find(is_sharing) {
+        conditions.push(ConditionState::new(SHARED_GATEWAYS, true, shared.reason, &shared.message));
     }
     conditions.extend(backed_up(children));
     let expiring = child_with(children, CERTIFICATE_EXPIRING, "True");

@@ -109,7 +109,7 @@ fn is_it(namespace: &str, name: &str) -> bool {
 
 fn children(kind: ChildKind) -> Vec<Value> {
     let children = resolve::children(&STORED);
-    let list = with_child_type!(kind, K => to_value(children.of::<K>()));
+    let list = with_child_type!(kind, K => to_value(children.all::<K>().collect::<Vec<_>>()));
     let Ok(Value::Array(list)) = list else { panic!("no list") };
     list
 }

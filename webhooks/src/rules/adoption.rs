@@ -8,7 +8,6 @@ use std::collections::{HashMap, HashSet};
 use multigres_crds::kind::{ChildKind, Kind};
 use multigres_crds::resolve::{self, Children, each_child};
 use multigres_crds::with_child_type;
-use serde::Serialize;
 use serde_json::{Value, to_value};
 
 use crate::document::Document;
@@ -77,11 +76,10 @@ fn existing(cx: &ClusterContext<'_>) -> Vec<(ChildKind, String, Existing)> {
 
 /// The child as the cluster wants it.
 pub(super) fn desired(children: &Children, kind: ChildKind, name: &str) -> Option<Value> {
-    fn find<K: kube::Resource + Serialize>(list: &[K], name: &str) -> Option<Value> {
-        let child = list.iter().find(|child| child.meta().name.as_deref() == Some(name))?;
+    with_child_type!(kind, K => {
+        let child = children.all::<K>().find(|child| child.metadata.name.as_deref() == Some(name))?;
         to_value(child).ok()
-    }
-    with_child_type!(kind, K => find(children.of::<K>(), name))
+    })
 }
 
 /// Owner of a child.

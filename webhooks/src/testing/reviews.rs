@@ -59,7 +59,7 @@ fn stored(manifest: &Value) -> MultigresCluster {
 /// The children of a kind, as the operator writes them.
 pub fn children(kind: ChildKind, cluster: &MultigresCluster) -> Vec<Value> {
     let children = resolve::children(cluster);
-    let values = with_child_type!(kind, K => to_value(children.of::<K>()));
+    let values = with_child_type!(kind, K => to_value(children.all::<K>().collect::<Vec<_>>()));
     let Value::Array(mut values) = values.unwrap() else { panic!("no list") };
     for child in &mut values {
         child["metadata"]["ownerReferences"] = json!([{

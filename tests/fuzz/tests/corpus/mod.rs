@@ -93,7 +93,7 @@ fn of_children() -> Vec<Entry> {
 /// An edited child of a cluster, and a standalone child.
 fn of_child(kind: ChildKind) -> [Entry; 2] {
     let children = resolve::children(&serde_json::from_value(stored()).unwrap());
-    let alone = with_child_type!(kind, K => to_value(children.of::<K>().first())).unwrap();
+    let alone = with_child_type!(kind, K => to_value(children.all::<K>().next())).unwrap();
     let mut old = alone.clone();
     old["metadata"]["ownerReferences"] = json!([{
         "apiVersion": "multigres.com/v1alpha1", "kind": "MultigresCluster", "controller": true,

@@ -82,7 +82,7 @@ fn rules_visit_every_common_block_of_the_schema() {
                 Kind::Cluster => add_visited(&View::of(cluster, &PathSet::default()), &mut visited),
                 Kind::Child(kind) => with_child_type!(kind, K => {
                     let children = resolve::children(cluster);
-                    children.of::<K>().iter().for_each(|child| add_visited(&child.as_spec(), &mut visited));
+                    children.all::<K>().for_each(|child| add_visited(&child.as_spec(), &mut visited));
                 }),
             }
         }

@@ -1,0 +1,196 @@
+//! Resolves the shards of a database.
+
+use std::{mem, slice};
+
+use super::backups::backup;
+use super::children::ChildResolver;
+use super::default_values;
+use super::gateway::{gateway, reads_port};
+use super::images::{image, pgctld_image, pooler_image, postgres_image};
+use super::parameters::parameters;
+use super::placement::pool_placement;
+use super::pools::{PoolSource, TableGroupSource, key_ranges, table_groups};
+use super::units::{default_database, in_root, is_unit};
+use crate::labels::Labels;
+use crate::v1alpha1::*;
+use crate::{defaults, names};
+
+impl ChildResolver<'_> {
+    pub(super) fn shards(&self, database: &DatabaseTemplate) -> Vec<MultiShard> {
+        let groups = table_groups(&database.spec);
+        let has_units = default_database(self.spec).is_some();
+        let mut shards = Vec::new();
+        for group in &groups {
+            for range in key_ranges(group.shards) {
+                let mut shard = self.shard(database, group, range);
+                // One shard writes the record of a database in a topology root.
+                if has_units || shards.is_empty() {
+                    let groups = if has_units { slice::from_ref(group) } else { &groups };
+                    shard.spec.database_record = Some(self.database_record(database, &shard.spec, groups));
+                }
+                shards.push(shard);
+            }
+        }
+        if has_units {
+            appoint_lead(&mut shards);
+        }
+        shards
+    }
+
+    fn shard(&self, database: &DatabaseTemplate, group: &TableGroupSource<'_>, range: String) -> MultiShard {
+        let spec = &database.spec;
+        let name = names::Shard {
+            cluster: &self.name,
+            database: &database.name,
+            table_group: group.name,
+            shard: &range,
+        };
+        let labels = Labels::of_shard(&name);
+        let metadata = self.metadata(name.name(), &labels);
+        let unit = is_unit(self.spec, &name);
+        let spec = MultiShardSpec {
+            cluster: self.name.clone(),
+            database: database.name.clone(),
+            table_group: group.name.to_owned(),
+            unit,
+            global_topology: in_root(&self.global_topology, unit.then_some(&name)),
+            database_record: None,
+            durability_policy: spec.durability_policy.unwrap_or_default(),
+            password: self.password(database),
+            backup: backup(self.spec, spec),
+            restore_from: restore_from(database, &range, &self.name).map(Box::new),
+            persistent_volume_claim_retention_policy: self.retention(),
+            replace_lost_instances: spec.replace_lost_instances.unwrap_or(false),
+            postgres_exporter: self.exporter(spec),
+            parameters: parameters(self.spec, spec, group),
+            pools: group.pools.iter().map(|pool| self.pool(spec, pool)).collect(),
+            pods: self.pods.clone(),
+            paused: self.paused,
+            force_rollout_at: self.spec.force_rollout_at.clone(),
+            shard: range,
+        };
+        MultiShard { metadata, spec, status: None }
+    }
+
+    fn pool(&self, database: &DatabaseTemplateSpec, pool: &PoolSource<'_>) -> ShardPool {
+        let fields = pool.fields;
+        ShardPool {
+            name: pool.name.to_string(),
+            cell: pool.cell.to_owned(),
+            type_: pool.type_,
+            primary_preferred: matches!(pool.origin, super::Origin::Primary { .. }),
+            replicas: fields.replicas(),
+            data_volume_claim_template: fields.data_volume_claim_template.cloned().unwrap_or_default(),
+            postgres: ResolvedContainer {
+                image: postgres_image(self.spec, database, pool).to_owned(),
+                resources: fields
+                    .postgres
+                    .resources
+                    .cloned()
+                    .unwrap_or_else(default_values::postgres_resources),
+            },
+            pgctld_image: pgctld_image(self.spec, database, pool).map(str::to_owned),
+            multi_pooler: ResolvedContainer {
+                image: pooler_image(self.spec, database, pool).to_owned(),
+                resources: fields
+                    .multi_pooler
+                    .resources
+                    .cloned()
+                    .unwrap_or_else(default_values::small_resources),
+            },
+            placement: pool_placement(self.spec, pool),
+            pod_labels: fields.pod_labels.cloned().unwrap_or_default(),
+            pod_annotations: fields.pod_annotations.cloned().unwrap_or_default(),
+            service_account_name: fields.service_account_name.cloned(),
+        }
+    }
+
+    fn exporter(&self, database: &DatabaseTemplateSpec) -> Option<ResolvedContainer> {
+        let exporter =
+            database.postgres_exporter.as_ref().filter(|exporter| exporter.enabled.unwrap_or(false))?;
+        let image = exporter
+            .image
+            .as_ref()
+            .or_else(|| image(self.spec, database, |images| images.postgres_exporter.as_ref()));
+        Some(ResolvedContainer {
+            image: image.cloned().unwrap_or_else(|| defaults::POSTGRES_EXPORTER_IMAGE.to_owned()),
+            resources: exporter.resources.clone().unwrap_or_default(),
+        })
+    }
+
+    fn password(&self, database: &DatabaseTemplate) -> Password {
+        match &database.spec.password_secret_ref {
+            Some(secret_key_ref) => Password { secret_key_ref: secret_key_ref.clone(), generated: false },
+            None => Password {
+                secret_key_ref: SecretKeyReference {
+                    name: names::password(&self.name, &database.name),
+                    key: defaults::PASSWORD_KEY.to_owned(),
+                },
+                generated: true,
+            },
+        }
+    }
+
+    /// The record that a shard writes for the table groups of its topology root. Clients connect to the cell in which
+    /// the primary is preferred, so that their writes stay in one cell.
+    fn database_record(
+        &self,
+        database: &DatabaseTemplate,
+        shard: &MultiShardSpec,
+        groups: &[TableGroupSource<'_>],
+    ) -> DatabaseRecord {
+        let pools = || groups.iter().flat_map(|group| &group.pools);
+        let preferred = pools().find(|pool| matches!(pool.origin, super::Origin::Primary { .. }));
+        let cell = preferred.or_else(|| pools().next()).map_or("", |pool| pool.cell);
+        let template = self.spec.cells.templates.iter().find(|template| template.name == cell);
+        let Gateway { service, tls, .. } = gateway(self.spec, template, shard.unit.then_some(&database.spec));
+        let name =
+            if shard.unit { shard.names().multigateway(cell) } else { names::multigateway(&self.name, cell) };
+        let mut cells: Vec<String> = pools().map(|pool| pool.cell.to_owned()).collect();
+        cells.sort();
+        cells.dedup();
+        DatabaseRecord {
+            cells,
+            host: format!("{name}.{}.svc", self.namespace),
+            port: service.port.unwrap_or(defaults::GATEWAY_SERVICE_PORT),
+            reads_port: reads_port(&service),
+            tls: tls.is_some(),
+            roles: database.spec.roles.clone(),
+            lead: None,
+            shards: Vec::new(),
+        }
+    }
+}
+
+/// Gives the shard map to the shard that leads a database, and its name to the others. The first shard of the table group
+/// `default` leads, or else that of the first group by name, so that the order in the spec does not matter.
+fn appoint_lead(shards: &mut [MultiShard]) {
+    let specs = || shards.iter().map(|shard| &shard.spec);
+    let first = specs().min_by_key(|spec| (spec.table_group != defaults::TABLE_GROUP, &spec.table_group));
+    let Some(lead) = first.map(|spec| Unit::of(&spec.names())) else { return };
+    if specs().all(|spec| spec.names().is_default()) {
+        return;
+    }
+    let mut map: Vec<ShardAddress> = specs().filter_map(MultiShardSpec::address).collect();
+    map.sort_by(|one, other| one.table_group.cmp(&other.table_group));
+    for MultiShard { spec, .. } in shards {
+        let Some(record) = &mut spec.database_record else { continue };
+        if spec.table_group == lead.table_group && spec.shard == lead.shard {
+            record.shards = mem::take(&mut map);
+        } else {
+            record.lead = Some(Box::new(lead.clone()));
+        }
+    }
+}
+
+/// The backup from which a shard starts, with the full name of its source.
+fn restore_from(database: &DatabaseTemplate, range: &str, cluster: &str) -> Option<RestoreFrom> {
+    let from = database.spec.restore_from.as_deref()?;
+    let (cluster, name) = from.source(cluster, &database.name);
+    Some(RestoreFrom {
+        cluster: Some(cluster.to_owned()),
+        database: Some(name.to_owned()),
+        shard: Some(from.shard.as_deref().unwrap_or(range).to_owned()),
+        ..from.clone()
+    })
+}

@@ -1,0 +1,89 @@
+//! Decides which shards are units, with a topology root, gateways and orchestrators of their own.
+//!
+//! With `defaultDatabase`, every shard is a unit, except the only shard of that database's table group `default`.
+//! A stored cluster without the field has no units, so that an upgrade of the operator does not change it.
+
+use super::pools::{key_ranges, table_groups};
+use crate::v1alpha1::{
+    DatabaseTemplate, DatabaseTemplateSpec, MultigresClusterSpec, TopologyReference, Unit,
+};
+use crate::{defaults, names};
+
+/// A unit, and the template of its database.
+#[derive(Clone, Debug)]
+pub struct UnitSource<'a> {
+    /// The unit.
+    pub unit: Unit,
+    /// The template of its database.
+    pub database: &'a DatabaseTemplate,
+}
+
+/// The database that may use the cluster's own topology root. None if the cluster has no units.
+pub fn default_database(spec: &MultigresClusterSpec) -> Option<&str> {
+    spec.databases.as_ref()?.default_database.as_deref()
+}
+
+/// True if a shard of a cluster is a unit.
+pub fn is_unit(spec: &MultigresClusterSpec, shard: &names::Shard<'_>) -> bool {
+    default_database(spec).is_some_and(|default| default != shard.database || !shard.is_default())
+}
+
+/// True if the table group `default` of a database has one shard.
+pub fn has_default_shard(database: &DatabaseTemplateSpec) -> bool {
+    if database.table_groups.is_empty() {
+        return !database.pools.is_empty();
+    }
+    let mut groups = database.table_groups.iter();
+    groups.any(|group| group.name == defaults::TABLE_GROUP && group.partitioning.shards == 1)
+}
+
+/// The units of all databases, also of unmanaged ones.
+pub fn units(spec: &MultigresClusterSpec) -> Vec<UnitSource<'_>> {
+    let mut units = Vec::new();
+    for database in templates(spec).filter(|_| default_database(spec).is_some()) {
+        for group in table_groups(&database.spec) {
+            for range in key_ranges(group.shards) {
+                let shard = names::Shard {
+                    cluster: "",
+                    database: &database.name,
+                    table_group: group.name,
+                    shard: &range,
+                };
+                if is_unit(spec, &shard) {
+                    units.push(UnitSource { unit: Unit::of(&shard), database });
+                }
+            }
+        }
+    }
+    units
+}
+
+/// The databases that have a shard in the cluster's own topology root.
+pub(super) fn own_databases(spec: &MultigresClusterSpec) -> Vec<&String> {
+    match default_database(spec) {
+        Some(_) => behind_own_gateways(spec),
+        None => templates(spec).map(|database| &database.name).collect(),
+    }
+}
+
+/// The databases that the gateways of the cluster's own topology root serve. If there are several, the gateways mix
+/// them up.
+pub fn behind_own_gateways(spec: &MultigresClusterSpec) -> Vec<&String> {
+    let may_use_root = |name: &str| default_database(spec).is_none_or(|default| default == name);
+    let served =
+        templates(spec).filter(|database| may_use_root(&database.name) && has_default_shard(&database.spec));
+    served.map(|database| &database.name).collect()
+}
+
+/// A topology of the cluster, or the root of a unit in it.
+pub(super) fn in_root(topology: &TopologyReference, unit: Option<&names::Shard<'_>>) -> TopologyReference {
+    let root_path = unit.map_or_else(|| topology.root_path.clone(), |unit| unit.root(&topology.root_path));
+    TopologyReference { address: topology.address.clone(), root_path, tls: topology.tls.clone() }
+}
+
+fn templates(spec: &MultigresClusterSpec) -> impl Iterator<Item = &DatabaseTemplate> {
+    spec.databases.iter().flat_map(|databases| &databases.templates)
+}
+
+#[cfg(test)]
+mod tests;
