@@ -1,26 +1,26 @@
 //! Computes the consequences of an update for pods and volumes before it happens. It builds the old and the new
 //! objects with the same builders as the controllers, and compares them.
 
+mod changes;
 mod clients;
 mod parts;
 mod release;
+mod roots;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use kube::ResourceExt;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{self, Children};
 use multigres_crds::revision::FIRST;
-use multigres_crds::v1alpha1::{
-    MultiShard, MultiShardSpec, MultigresCluster, Retention, RetentionPolicy, StringMap,
-};
+use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, Retention, RetentionPolicy, StringMap};
 use multigres_webhooks::knowledge::impact::Impact;
-use multigres_webhooks::knowledge::lookup::{Known, Lookup};
+use multigres_webhooks::knowledge::lookup::Lookup;
 use multigres_webhooks::report::shorten;
 use multigres_webhooks::rules::child_protection::edits::{FieldStep, changed_fields};
 
+use self::changes::Changes;
 use self::parts::{Built, Part, Parts, ShardName, managed_by, parts};
 use crate::apply::are_equivalent;
 use crate::build::{Environment, METRICS_PORT, Manifest, READS, RESTARTED_AT};
@@ -51,6 +51,7 @@ pub struct ImpactCalculator {
 enum Disruption {
     VolumesDeleted,
     Removed,
+    Stopped,
     ClientsRestricted,
     InstancesRestarted,
     Restarted,
@@ -81,98 +82,25 @@ impl Impact for ImpactCalculator {
 impl ImpactCalculator {
     /// All consequences, in any order.
     fn all(&self, old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Vec<Consequence> {
-        let (before, after, places) = match existing(old, new, lookup) {
-            Some(existing) => changes_while_paused(existing, new),
-            None => changes(old, new),
-        };
+        let Changes { before, after, served } = Changes::between(old, new, lookup);
         let reasons = Reasons { revision: revision(old, new), parameters: parameters(&before, &after) };
         // The volumes of a removed part follow the policy with which it was created.
         let policy = before.shards.first().map(|shard| shard.spec.persistent_volume_claim_retention_policy);
+        let of_etcd =
+            before.cell_topo_servers.first().map(|etcd| etcd.spec.persistent_volume_claim_retention_policy);
         let mut consequences = release::released(&before, new);
+        consequences.extend(roots::departures(&served, &after, new));
+        consequences.extend(roots::certificate(old, new));
         consequences.extend(clients::restricted(&before, &after));
         let before = managed_by(new, parts(&before, &self.environment));
         let after = parts(&after, &self.environment);
-        consequences.extend(removals(&before, &after, &places, policy.unwrap_or_default()));
+        consequences.extend(removals(&before, &after, new, policy.or(of_etcd).unwrap_or_default()));
         consequences.extend(restarts(&before, &after, &reasons));
         for (part, before, after) in kept(&before, &after) {
             consequences.extend(scaling(part, before, after, retention(new)));
             consequences.extend(growth(part, before, after));
         }
         consequences
-    }
-}
-
-/// The existing children, if the update unpauses the cluster. They may differ from those of the old spec, because
-/// changes of the spec had no effect while the cluster was paused.
-fn existing(old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Option<Children> {
-    let is_paused = |cluster: &MultigresCluster| cluster.spec.paused == Some(true);
-    if !is_paused(old) || is_paused(new) {
-        return None;
-    }
-    match lookup.controlled_children(old) {
-        Known::Yes(children) => Some(children),
-        Known::NotYet => None,
-    }
-}
-
-/// Like `changes`, but from existing children.
-fn changes_while_paused(mut before: Children, new: &MultigresCluster) -> (Children, Children, Places) {
-    let (mut after, mut places) = (resolve::children(new), Places::default());
-    for shard in &after.shards {
-        places.add(&shard.spec);
-    }
-    leave_out_unchanged(&mut before.shards, &mut after.shards);
-    (before, after, places)
-}
-
-/// The children that differ between the old and the new cluster, and the databases of the new one. A large cluster
-/// has thousands of shards, but few of them change at once, so unchanged ones are dropped one by one.
-fn changes(old: &MultigresCluster, new: &MultigresCluster) -> (Children, Children, Places) {
-    let [mut before, mut after] = [old, new].map(resolve::children_without_shards);
-    let (mut old_shards, mut places) = (resolve::shards(old), Places::default());
-    for new_shard in resolve::shards(new) {
-        places.add(&new_shard.spec);
-        match old_shards.next() {
-            Some(old_shard) if is_unchanged(&old_shard, &new_shard) => {}
-            old_shard => {
-                before.shards.extend(old_shard);
-                after.shards.push(new_shard);
-            }
-        }
-    }
-    before.shards.extend(old_shards);
-    leave_out_unchanged(&mut before.shards, &mut after.shards);
-    (before, after, places)
-}
-
-fn is_unchanged(old: &MultiShard, new: &MultiShard) -> bool {
-    old.metadata.name == new.metadata.name && old.spec == new.spec
-}
-
-/// Removes shards whose only difference is their position.
-fn leave_out_unchanged(before: &mut Vec<MultiShard>, after: &mut Vec<MultiShard>) {
-    let unchanged: HashSet<String> = {
-        let by_name: HashMap<_, _> = after.iter().map(|shard| (&shard.metadata.name, shard)).collect();
-        let stays =
-            |old: &&MultiShard| by_name.get(&old.metadata.name).is_some_and(|new| is_unchanged(old, new));
-        before.iter().filter(stays).map(ResourceExt::name_any).collect()
-    };
-    for shards in [before, after] {
-        shards.retain(|shard| !unchanged.contains(&shard.name_any()));
-    }
-}
-
-/// The databases of the new cluster, and their table groups.
-#[derive(Default)]
-struct Places {
-    databases: BTreeSet<String>,
-    groups: BTreeSet<(String, String)>,
-}
-
-impl Places {
-    fn add(&mut self, shard: &MultiShardSpec) {
-        self.databases.insert(shard.database.clone());
-        self.groups.insert((shard.database.clone(), shard.table_group.clone()));
     }
 }
 
@@ -241,16 +169,25 @@ fn kept<'p>(before: &'p Parts, after: &'p Parts) -> impl Iterator<Item = (&'p Pa
 }
 
 /// Lists removed parts. If a larger part is removed, the parts within it are not listed.
-fn removals(before: &Parts, after: &Parts, places: &Places, retention: RetentionPolicy) -> Vec<Consequence> {
+fn removals(
+    before: &Parts,
+    after: &Parts,
+    new: &MultigresCluster,
+    retention: RetentionPolicy,
+) -> Vec<Consequence> {
+    let templates = new.spec.databases.iter().flat_map(|databases| &databases.templates);
+    let groups = |DatabaseTemplate { spec, .. }: &DatabaseTemplate| -> Vec<String> {
+        resolve::table_groups(spec).iter().map(|group| group.name.to_owned()).collect()
+    };
+    let databases: HashMap<&String, Vec<String>> =
+        templates.map(|database| (&database.name, groups(database))).collect();
     let mut removed: BTreeMap<String, (i64, i64)> = BTreeMap::new();
     for (part, built) in before.iter().filter(|(part, _)| !after.contains_key(part)) {
-        let what = match part.shard() {
-            Some(ShardName { database, .. }) if !places.databases.contains(database) => {
+        let what = match part.owner() {
+            Some(ShardName { database, .. }) if !databases.contains_key(database) => {
                 format!("database {database:?}")
             }
-            Some(ShardName { database, table_group, .. })
-                if !places.groups.contains(&(database.clone(), table_group.clone())) =>
-            {
+            Some(ShardName { database, table_group, .. }) if !databases[database].contains(table_group) => {
                 format!("table group {table_group:?} of {database:?}")
             }
             _ => part.to_string(),
@@ -288,9 +225,10 @@ fn retention_phrase(retention: Retention) -> String {
 }
 
 /// Lists the pods that are replaced because their template changes. The pods of a shard are one entry, because they
-/// are replaced one at a time.
+/// are replaced one at a time, or all at once if the shard becomes a unit.
 fn restarts(before: &Parts, after: &Parts, reasons: &Reasons) -> Vec<Consequence> {
     let (mut shards, mut lines): (BTreeMap<&ShardName, (i64, String)>, _) = (BTreeMap::new(), Vec::new());
+    let mut moves: BTreeMap<&ShardName, i64> = BTreeMap::new();
     for (part, before, after) in kept(before, after) {
         let pods = before.pods().min(after.pods());
         let (old, new) = (&before.manifest, &after.manifest);
@@ -298,7 +236,9 @@ fn restarts(before: &Parts, after: &Parts, reasons: &Reasons) -> Vec<Consequence
             continue;
         }
         let reason = || reason(old, new, part.shard(), reasons);
-        if let Some(shard) = part.shard() {
+        if let Some(shard) = part.shard().filter(|_| before.is_of_unit() != after.is_of_unit()) {
+            *moves.entry(shard).or_default() += pods;
+        } else if let Some(shard) = part.shard() {
             shards.entry(shard).or_insert_with(|| (0, reason())).0 += pods;
         } else {
             let pods = restart(pods, if after.is_deployment() { "" } else { " one at a time" });
@@ -308,6 +248,14 @@ fn restarts(before: &Parts, after: &Parts, reasons: &Reasons) -> Vec<Consequence
     lines.extend(shards.into_iter().map(|(shard, (pods, why))| {
         let pods = restart(pods, " one at a time, primary last");
         (Disruption::InstancesRestarted, format!("{shard}: {pods} ({why})"))
+    }));
+    lines.extend(moves.into_iter().map(|(shard, pods)| {
+        let (disruption, effect) = if shard.is_default() {
+            (Disruption::Stopped, "the database stops for about a minute")
+        } else {
+            (Disruption::InstancesRestarted, "the shard can run from now on")
+        };
+        (disruption, format!("{shard}: {} (defaultDatabase): {effect}", restart(pods, " at once")))
     }));
     lines
 }

@@ -125,7 +125,12 @@ fn is_host(text: &str) -> bool {
 
 /// Address of a managed etcd. Pods always get it in this form.
 pub fn managed_etcd(cluster: &str, namespace: &str) -> String {
-    format!("{}.{namespace}.svc:{}", names::etcd_client(cluster), crate::defaults::ETCD_CLIENT_PORT)
+    of_etcd(&names::Etcd::of(cluster, None), namespace)
+}
+
+/// Like [`managed_etcd`], for the global etcd or that of a cell.
+pub fn of_etcd(etcd: &names::Etcd, namespace: &str) -> String {
+    format!("{}.{namespace}.svc:{}", etcd.client(), crate::defaults::ETCD_CLIENT_PORT)
 }
 
 /// True if the address is the client Service of the cluster's managed etcd, in any form of its DNS name.

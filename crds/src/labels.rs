@@ -87,6 +87,8 @@ pub enum Component {
     UnitOrch,
     /// The gateways of a unit. With the value of the others, their Services would send clients to these pods too.
     UnitGateway,
+    /// The topology server of a cell. With the value of the global one, its Services would select these pods too.
+    CellEtcd,
 }
 
 impl Component {
@@ -120,6 +122,14 @@ impl Labels {
     pub fn with(mut self, key: &str, value: &str) -> Self {
         self.identity.insert(key.to_owned(), value.to_owned());
         self
+    }
+
+    /// Labels of the global etcd, or of that of a cell.
+    pub fn of_etcd(cluster: &str, cell: Option<&str>) -> Self {
+        match cell {
+            Some(cell) => Self::new(cluster, Component::CellEtcd).with(CELL, cell),
+            None => Self::new(cluster, Component::Etcd),
+        }
     }
 
     /// Labels of all objects of a shard.

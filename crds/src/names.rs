@@ -18,24 +18,55 @@ const MAX_LABEL: usize = 63;
 /// Length of the hash that is added if the parts are not a valid DNS label.
 const HASH: usize = 8;
 
-/// Name of the TopoServer and its StatefulSet.
+/// Names of the objects of a managed etcd.
+#[derive(Clone, Debug)]
+pub struct Etcd(String);
+
+impl Etcd {
+    /// The global etcd, or that of a cell.
+    pub fn of(cluster: &str, cell: Option<&str>) -> Self {
+        Self(cell.map_or_else(|| etcd(cluster), |cell| base(&[cluster, "etcd", cell])))
+    }
+
+    /// Name of the TopoServer and its StatefulSet.
+    pub fn name(&self) -> &str {
+        &self.0
+    }
+
+    /// Name of the Service for connections between the members.
+    pub fn peer(&self) -> String {
+        [&self.0, "-peer"].concat()
+    }
+
+    /// Name of the Service for clients.
+    pub fn client(&self) -> String {
+        [&self.0, "-client"].concat()
+    }
+
+    /// Name of the ConfigMap with the settings that the members read at startup.
+    pub fn settings(&self) -> String {
+        [&self.0, "-settings"].concat()
+    }
+}
+
+/// Name of the global TopoServer and its StatefulSet.
 pub fn etcd(cluster: &str) -> String {
     [cluster, "-etcd"].concat()
 }
 
 /// Name of the Service for connections between the members of etcd.
 pub fn etcd_peer(cluster: &str) -> String {
-    [cluster, "-etcd-peer"].concat()
+    Etcd::of(cluster, None).peer()
 }
 
 /// Name of the Service for etcd's clients.
 pub fn etcd_client(cluster: &str) -> String {
-    [cluster, "-etcd-client"].concat()
+    Etcd::of(cluster, None).client()
 }
 
 /// Name of the ConfigMap with the settings that etcd's members read at startup.
 pub fn etcd_settings(cluster: &str) -> String {
-    [cluster, "-etcd-settings"].concat()
+    Etcd::of(cluster, None).settings()
 }
 
 /// Name of the MultiAdmin and its Service.
@@ -374,6 +405,7 @@ mod tests {
             (etcd_peer("c"), "c-etcd-peer"),
             (etcd_client("c"), "c-etcd-client"),
             (etcd_settings("c"), "c-etcd-settings"),
+            (Etcd::of("c", Some("us-east-1")).client(), "c-etcd-us-east-1-client"),
             (admin("c"), "c-admin"),
             (multiadmin("c"), "c-multiadmin"),
             (internal_tls("c"), "c-internal-tls"),

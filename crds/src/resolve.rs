@@ -24,7 +24,7 @@ pub use children::{
     children, children_without_shards, is_managed, section_is_managed, shards, topology_is_managed,
 };
 pub use collection::{ChildType, Children, Collected};
-pub use gateway::{gateway, reads_port};
+pub use gateway::{claims_an_address, gateway, reads_port};
 pub use images::{image_name, image_tag, pgctld_image, pooler_image, postgres_image};
 pub use objects::{ObjectOrigin, each_child, each_object};
 pub use parameters::{
@@ -35,5 +35,7 @@ pub use pools::{
     ContainerRef, Origin, PoolFields, PoolSource, TableGroupSource, key_byte, key_bytes, key_ranges,
     table_groups,
 };
-pub use topology::{cell_root, global_endpoints, global_topology, internal_tls};
-pub use units::{UnitSource, behind_own_gateways, default_database, has_default_shard, is_unit, units};
+pub use topology::{CellEtcd, cell_etcds, cell_root, global_endpoints, global_topology, internal_tls};
+pub use units::{
+    UnitSource, behind_own_gateways, default_database, has_default_shard, is_unit, unit_count, units,
+};

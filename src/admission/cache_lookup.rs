@@ -6,10 +6,10 @@ use std::sync::Arc;
 use k8s_openapi::jiff::Timestamp;
 use kube::runtime::reflector::{ObjectRef, Store};
 use kube::{Resource, ResourceExt};
-use multigres_crds::kind::{ChildKind, Kind};
-use multigres_crds::resolve::Children;
+use multigres_crds::kind::{ChildKind, Kind, StoredObject};
+use multigres_crds::resolve::{ChildType, Children};
 use multigres_crds::v1alpha1::{MultigresBackup, MultigresCluster, StringMap};
-use multigres_crds::with_child_type;
+use multigres_crds::{children_by, with_child_type};
 use multigres_webhooks::knowledge::footprint::{Footprint, Neighbor};
 use multigres_webhooks::knowledge::lookup::{Claim, Existing, Known, Lookup, StorageClass};
 use serde::Serialize;
@@ -78,6 +78,17 @@ impl Lookup for CacheLookup {
         of_namespace.map_or(Known::NotYet, |stores| Known::Yes(stores.controlled_children(cluster)))
     }
 
+    fn children(&self, namespace: &str, cluster: &str) -> Known<Children> {
+        if !ChildKind::ALL.iter().all(|kind| self.knows(kind.as_str())) {
+            return Known::NotYet;
+        }
+        Known::Yes(children_by!(K => {
+            let all = self.caches.iter().flat_map(|caches| caches.stores.of::<K>().state());
+            let own = all.filter(|child| child.cluster() == cluster && child.namespace_str() == namespace);
+            own.map(Arc::unwrap_or_clone)
+        }))
+    }
+
     fn has_others_children(&self, namespace: &str, cluster: &str) -> Known<bool> {
         if !ChildKind::ALL.iter().all(|kind| self.knows(kind.as_str())) {
             return Known::NotYet;
@@ -92,7 +103,9 @@ impl Lookup for CacheLookup {
         let all = self.caches.iter().flat_map(|caches| caches.stores.cells.state());
         let of_cluster =
             all.filter(|cell| cell.spec.cluster == cluster && cell.namespace().as_deref() == Some(namespace));
-        Known::Yes(of_cluster.map(|cell| cell.spec.cell.clone()).collect())
+        Known::Yes(
+            of_cluster.filter(|cell| cell.spec.unit.is_none()).map(|cell| cell.spec.cell.clone()).collect(),
+        )
     }
 
     fn databases(&self, namespace: &str, cluster: &str) -> Known<BTreeSet<String>> {
@@ -126,10 +139,9 @@ impl Lookup for CacheLookup {
         if !self.knows(ChildKind::TopoServer.as_str()) {
             return Known::NotYet;
         }
-        let mut all = self.caches.iter().flat_map(|caches| caches.stores.topo_server.state());
-        Known::Yes(
-            all.any(|etcd| etcd.spec.cluster == cluster && etcd.namespace().as_deref() == Some(namespace)),
-        )
+        let all = self.caches.iter().flat_map(|caches| caches.stores.topo_server.state());
+        let mut global = all.filter(|etcd| etcd.spec.cell.is_none());
+        Known::Yes(global.any(|etcd| etcd.spec.cluster == cluster && etcd.namespace_str() == namespace))
     }
 
     fn storage_classes(&self) -> Known<Vec<StorageClass>> {

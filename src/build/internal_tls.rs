@@ -5,13 +5,17 @@
 //! expect one name that all of them share. The members of etcd are named too, because etcd checks the address of a
 //! member that connects.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{Container, PodTemplateSpec, Secret, Volume};
+use kube::ResourceExt;
 use multigres_certs::{PeerSecrets, Peers, SETTLE, SecretData, Timing};
 use multigres_crds::defaults::ETCD_CLIENT_PORT;
-use multigres_crds::v1alpha1::{PodSettings, ReadSecret};
+use multigres_crds::kind::StoredObject;
+use multigres_crds::resolve::cell_etcds;
+use multigres_crds::v1alpha1::{MultigresCluster, PodSettings, ReadSecret};
 use multigres_crds::{labels, names};
 
 use super::container::env;
@@ -24,25 +28,45 @@ const PATH: &str = "/etc/multigres/internal";
 /// Files of the certificate, its key and the authorities.
 const FILES: [&str; 3] = ["tls.crt", "tls.key", "ca.crt"];
 
-/// Largest number of etcd members. The certificate names all of them, so that it does not depend on their number.
+/// Largest number of members of the global etcd. The certificate names all of them, so that it does not depend on their number.
 const ETCD_MEMBERS: i32 = 7;
 const DAY: Duration = Duration::from_hours(24);
 /// Each renewal replaces all pods, so these lifetimes are longer than those of other certificates.
 const TIMING: Timing =
     Timing { authority: DAY.saturating_mul(3650), leaf: DAY.saturating_mul(365), settle: SETTLE };
 
-/// The components of a cluster, for which the certificate is issued.
+/// The components of a cluster, for which the certificate is issued, without the etcds of its cells.
 pub fn peers(cluster: &str, namespace: &str, environment: &Environment) -> Peers {
-    let (set, service) = (names::etcd(cluster), names::etcd_peer(cluster));
-    let member = |ordinal| {
-        let pod = names::instance(&set, ordinal);
-        format!("{pod}.{service}.{namespace}.svc.{}", environment.cluster_domain)
-    };
-    let etcd = format!("{}.{namespace}.svc", names::etcd_client(cluster));
-    let others = [etcd, names::internal_server(cluster, namespace)];
     // etcd looks up the names in this order until one has the address of the other member.
-    let dns_names = (0..ETCD_MEMBERS).map(member).chain(others).collect();
+    let mut dns_names = names_of(&names::Etcd::of(cluster, None), ETCD_MEMBERS, namespace, environment);
+    dns_names.push(names::internal_server(cluster, namespace));
     Peers { name: "multigres", file: "tls", dns_names, timing: TIMING }
+}
+
+/// Like [`peers`], with the etcds of the cells. They are sorted, because another list of names replaces all pods.
+pub fn all_peers(cluster: &MultigresCluster, environment: &Environment) -> Peers {
+    let (name, namespace) = (cluster.name_any(), cluster.namespace_str());
+    let mut peers = peers(&name, namespace, environment);
+    let cells: BTreeMap<&str, i32> =
+        cell_etcds(&cluster.spec).map(|etcd| (etcd.cell.name.as_str(), etcd.replicas)).collect();
+    for (cell, members) in cells {
+        peers.dns_names.extend(names_of(
+            &names::Etcd::of(&name, Some(cell)),
+            members,
+            namespace,
+            environment,
+        ));
+    }
+    peers
+}
+
+/// DNS names of the members of an etcd, and of its Service for clients.
+fn names_of(etcd: &names::Etcd, members: i32, namespace: &str, environment: &Environment) -> Vec<String> {
+    let member = |ordinal| {
+        let pod = names::instance(etcd.name(), ordinal);
+        format!("{pod}.{}.{namespace}.svc.{}", etcd.peer(), environment.cluster_domain)
+    };
+    (0..members).map(member).chain([format!("{}.{namespace}.svc", etcd.client())]).collect()
 }
 
 /// The Secrets of a cluster: the authority, which no pod mounts, and the certificate.

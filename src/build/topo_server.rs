@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::{ConfigMap, Container, EnvVar, PodTemplateSpec};
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_crds::defaults::{ETCD_CLIENT_PORT, ETCD_PEER_PORT};
-use multigres_crds::labels::{Component, INTERNAL_TLS, Labels};
+use multigres_crds::labels::{INTERNAL_TLS, Labels};
 use multigres_crds::names;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::v1alpha1::{ReadSecret, TopoServer, TopoServerSpec};
@@ -49,6 +49,7 @@ struct EtcdBuilder<'a> {
     spec: &'a TopoServerSpec,
     certificate: Option<&'a ReadSecret>,
     namespace: String,
+    names: names::Etcd,
     labels: Labels,
     env: &'a Environment,
 }
@@ -59,7 +60,8 @@ impl<'a> EtcdBuilder<'a> {
             spec: &server.spec,
             certificate: server.status.as_ref().and_then(|status| status.internal_certificate.as_ref()),
             namespace: server.namespace().unwrap_or_default(),
-            labels: Labels::new(&server.spec.cluster, Component::Etcd),
+            names: server.spec.names(),
+            labels: server.spec.labels(),
             env,
         }
     }
@@ -70,12 +72,8 @@ impl<'a> EtcdBuilder<'a> {
         let peer = service_port("peer", ETCD_PEER_PORT, ETCD_PEER_PORT);
         let selector = || self.labels.selector();
         let mut manifests = vec![
-            Manifest::new(&headless_service(
-                self.metadata(names::etcd_peer(cluster)),
-                selector(),
-                vec![peer],
-            )),
-            Manifest::new(&service(self.metadata(names::etcd_client(cluster)), selector(), vec![client])),
+            Manifest::new(&headless_service(self.metadata(self.names.peer()), selector(), vec![peer])),
+            Manifest::new(&service(self.metadata(self.names.client()), selector(), vec![client])),
             Manifest::new(&one_may_be_missing(self.metadata(self.name()), selector(), self.spec.replicas)),
         ];
         let metadata = self.metadata(self.name());
@@ -91,11 +89,7 @@ impl<'a> EtcdBuilder<'a> {
     fn settings(&self, bootstrap: &Bootstrap) -> ConfigMap {
         let mut data = bootstrap.data();
         data.insert(QUOTA.to_owned(), self.quota().to_string());
-        ConfigMap {
-            metadata: self.metadata(names::etcd_settings(&self.spec.cluster)),
-            data: Some(data),
-            ..ConfigMap::default()
-        }
+        ConfigMap { metadata: self.metadata(self.names.settings()), data: Some(data), ..ConfigMap::default() }
     }
 
     fn stateful_set(&self) -> StatefulSet {
@@ -112,7 +106,7 @@ impl<'a> EtcdBuilder<'a> {
             spec: Some(StatefulSetSpec {
                 replicas: Some(spec.replicas),
                 selector: selector(self.labels.selector()),
-                service_name: Some(names::etcd_peer(&spec.cluster)),
+                service_name: Some(self.names.peer()),
                 // A member becomes ready only with a quorum, which needs the other members.
                 pod_management_policy: Some("Parallel".to_owned()),
                 update_strategy: Some(StatefulSetUpdateStrategy {
@@ -178,7 +172,7 @@ impl<'a> EtcdBuilder<'a> {
         if !self.spec.replaces_members() {
             return Vec::new();
         }
-        let config_map = names::etcd_settings(&self.spec.cluster);
+        let config_map = self.names.settings();
         [INITIAL_CLUSTER, INITIAL_CLUSTER_STATE, QUOTA].map(|key| config_env(key, &config_map)).into()
     }
 
@@ -239,12 +233,12 @@ impl<'a> EtcdBuilder<'a> {
     }
 
     fn host(&self, pod: &str) -> String {
-        let peer = names::etcd_peer(&self.spec.cluster);
+        let peer = self.names.peer();
         format!("{pod}.{peer}.{}.svc.{}", self.namespace, self.env.cluster_domain)
     }
 
     fn name(&self) -> String {
-        names::etcd(&self.spec.cluster)
+        self.names.name().to_owned()
     }
 
     fn metadata(&self, name: String) -> ObjectMeta {

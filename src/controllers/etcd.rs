@@ -1,6 +1,7 @@
 //! Managed etcds: observes the members, and replaces those that lost their volumes.
 
 pub mod observation;
+pub mod removal;
 
 use std::time::Duration;
 
@@ -10,8 +11,6 @@ use kube::api::{Api, ApiResource, ListParams};
 use kube::{Resource, ResourceExt};
 use multigres_crds::address;
 use multigres_crds::kind::StoredObject;
-use multigres_crds::labels::{Component, Labels};
-use multigres_crds::names;
 use multigres_crds::revision::REVISION_2;
 use multigres_crds::v1alpha1::{TopoServer, TopologyReference, TopologyTls};
 
@@ -55,7 +54,7 @@ pub async fn plan(server: &TopoServer, cx: &Context, manifests: &[Manifest]) -> 
 
 async fn observe_etcd(server: &TopoServer, cx: &Context, peers: &[Peer]) -> EtcdObservation {
     let namespace = server.namespace_str();
-    let set = ObjectKey::new("StatefulSet", namespace, &names::etcd(&server.spec.cluster));
+    let set = ObjectKey::new("StatefulSet", namespace, server.spec.names().name());
     let ready = cx.observed(&set).map_or(0, |set| set.workload.ready);
     // A member is ready only if it sees a quorum.
     let state = if ready > 0 { etcd_state(cx, server, namespace).await } else { None };
@@ -72,6 +71,8 @@ async fn observe_etcd(server: &TopoServer, cx: &Context, peers: &[Peer]) -> Etcd
     if server.spec.replaces_members()
         && seen.formed
         && let Some(state) = &seen.state
+        // The name of the Service may be an alias of another etcd.
+        && peers.iter().any(|peer| peer.entry(&state.members).is_some())
     {
         let pods: Vec<_> = seen.pods.iter().map(|pod| (pod.peer.clone(), pod.state)).collect();
         seen.plan = crate::etcd::plan(&pods, &state.members);
@@ -94,7 +95,7 @@ fn is_formed(formed: bool, pods: &[SeenPod], members: usize) -> bool {
 
 async fn access(cx: &Context, server: &TopoServer, namespace: &str) -> Result<Access, Trouble> {
     let topology = TopologyReference {
-        address: address::managed_etcd(&server.spec.cluster, namespace),
+        address: address::of_etcd(&server.spec.names(), namespace),
         root_path: String::new(),
         tls: server.spec.pods.internal_tls_secret_ref.as_ref().map(TopologyTls::of),
     };
@@ -112,7 +113,7 @@ async fn etcd_state(cx: &Context, server: &TopoServer, namespace: &str) -> Optio
 }
 
 async fn pods(server: &TopoServer, cx: &Context, peers: &[Peer]) -> Vec<SeenPod> {
-    let labels = Labels::new(&server.spec.cluster, Component::Etcd).selector();
+    let labels = server.spec.labels().selector();
     let selector: Vec<String> = labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let api: Api<Pod> = Api::namespaced(cx.client.clone(), server.namespace_str());
     let listed = api.list(&ListParams::default().labels(&selector.join(","))).await;
@@ -222,7 +223,7 @@ fn troubles(server: &TopoServer, cx: &Context, seen: &EtcdObservation) -> Vec<Tr
 }
 
 fn out_of_space(server: &TopoServer) -> Trouble {
-    let set = names::etcd(&server.spec.cluster);
+    let set = server.spec.names().name().to_owned();
     let room = if server.spec.replaces_members() {
         "The quota is half of the volume's size, at most 8 GiB: raise the storage of dataVolumeClaimTemplate, then set spec.restartedAt"
     } else {
@@ -249,9 +250,12 @@ fn quorum_lost(server: &TopoServer, seen: &EtcdObservation) -> Option<Trouble> {
     let away: Vec<&str> = away.map(|pod| pod.peer.name.as_str()).collect();
     let empty: Vec<&str> = seen.empty().collect();
     let lasting = members - empty.len() < quorum(members);
+    let effect = match &server.spec.cell {
+        Some(cell) => format!("the topology of cell {cell} can be neither read nor written"),
+        None => "the topology can be neither read nor written, and no failover happens".to_owned(),
+    };
     let what = format!(
-        "{serve} of {members} etcd members serve, and {} are needed: the topology can be neither read nor written, and no \
-         failover happens. Not ready: {}.",
+        "{serve} of {members} etcd members serve, and {} are needed: {effect}. Not ready: {}.",
         quorum(members),
         away.join(", "),
     );
@@ -273,7 +277,7 @@ fn quorum_lost(server: &TopoServer, seen: &EtcdObservation) -> Option<Trouble> {
 /// templates, which do not report that a volume is empty.
 fn member_lost(server: &TopoServer, cx: &Context, seen: &EtcdObservation) -> Option<Trouble> {
     let namespace = server.namespace_str();
-    let labels = Labels::new(&server.spec.cluster, Component::Etcd).selector();
+    let labels = server.spec.labels().selector();
     let claims = cx.objects.labeled(namespace, "PersistentVolumeClaim", &labels);
     let claims: Vec<(&str, Timestamp)> = claims
         .iter()

@@ -30,11 +30,17 @@ pub async fn ensure(cluster: &MultigresCluster, cx: &Context) -> Result<(), Trou
     let namespace = cluster.namespace_str();
     let keys = names.each_ref().map(|name| ObjectKey::new("Secret", namespace, name));
     let intervals = keys.each_ref().map(|key| certificates::interval(cx, &owner, key));
-    if cx.certificates.were_valid(&owner.uid, intervals[0].min(intervals[1])) {
+    let peers = build::all_peers(cluster, &cx.environment);
+    // A valid certificate lacks the names of an etcd that a cell has just got.
+    let stays = |known: PeerSecrets| {
+        peers.renew_apart(&known, false, SystemTime::now()).is_ok_and(|next| next == known)
+    };
+    if cx.certificates.were_valid(&owner.uid, intervals[0].min(intervals[1]))
+        && cx.internal_tls.get(&owner.uid).is_some_and(stays)
+    {
         return Ok(());
     }
     let stored = stored(cluster, cx, &names).await?;
-    let peers = build::peers(&cluster.name_any(), namespace, &cx.environment);
     let note = |secrets: &PeerSecrets| {
         if let Some(expiry) = peers.expiry(&secrets.shared) {
             cx.internal_expiry.insert(&owner.uid, expiry);

@@ -9,6 +9,7 @@ use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{self, Children};
 use multigres_crds::v1alpha1::{
     MultiCell, MultiCellSpec, MultiOrch, MultiOrchSpec, MultiShard, MultiShardSpec, MultigresCluster,
+    TopoServer, TopoServerSpec,
 };
 
 use super::stores::{Stores, controlled};
@@ -65,6 +66,7 @@ pub fn keep(cluster: &MultigresCluster, stores: &Stores, children: &mut Children
             // The gateways of a unit are reported with its shard.
             if is_removed {
                 kept.children.insert(ObjectKey::of(&cell));
+                keep_etcd(&controlled(&stores.topo_server, cluster), children, &cell.spec.cell, paused);
             }
             let is_of_root = |orch: &MultiOrch| orch.spec.global_topology.root_path == *root;
             let existing = orchs.iter().find(|orch| is_of_root(orch));
@@ -137,6 +139,16 @@ fn keep_orchs(existing: &[MultiOrch], children: &mut Children, paused: bool) {
             let spec = MultiOrchSpec { paused, bring_up_cell: None, ..orch.spec.clone() };
             children.unit_orchs.push(MultiOrch { metadata: desired(orch), spec, status: None });
         }
+    }
+}
+
+/// Keeps the etcd of a cell, if it has one.
+fn keep_etcd(existing: &[TopoServer], children: &mut Children, cell: &str, paused: bool) {
+    let is_of_cell = |server: &&TopoServer| server.spec.cell.as_deref() == Some(cell);
+    let is_wanted = children.cell_topo_servers.iter().any(|server| is_of_cell(&server));
+    if let Some(server) = existing.iter().find(is_of_cell).filter(|_| !is_wanted) {
+        let spec = TopoServerSpec { paused, ..server.spec.clone() };
+        children.cell_topo_servers.push(TopoServer { metadata: desired(server), spec, status: None });
     }
 }
 

@@ -1,5 +1,7 @@
 //! Announces changes after which some clients can no longer connect, or can do less.
 
+use std::collections::HashMap;
+
 use multigres_crds::defaults::GATEWAY_SERVICE_PORT;
 use multigres_crds::resolve::{Children, reads_port};
 use multigres_crds::v1alpha1::{
@@ -12,25 +14,23 @@ use crate::build::ranges;
 
 /// Lists the changes that restrict clients.
 pub fn restricted(before: &Children, after: &Children) -> Vec<Consequence> {
+    let new_cells: HashMap<_, _> = after.cells.iter().map(|cell| (&cell.metadata.name, &cell.spec)).collect();
     let cells: Vec<(&MultiCellSpec, &MultiCellSpec)> = before
         .cells
         .iter()
-        .filter_map(|old| {
-            let new = after.cells.iter().find(|new| new.spec.cell == old.spec.cell)?;
-            Some((&old.spec, &new.spec))
-        })
+        .filter_map(|old| Some((&old.spec, *new_cells.get(&old.metadata.name)?)))
         .collect();
     // All gateways have the same policy.
     let mut lines = cells.first().map(|(old, new)| policy(old, new)).unwrap_or_default();
     for (old, new) in cells {
         let changes = gateway(&old.multi_gateway, &new.multi_gateway);
-        lines.extend(changes.into_iter().map(|change| format!("multigateway {}: {change}", old.cell)));
+        lines.extend(changes.into_iter().map(|change| format!("multigateway {old}: {change}")));
     }
-    // Only one shard of each database has the roles. Skip the others, of which a large cluster has thousands.
-    let has_roles = |shard: &&MultiShard| shard.spec.database_record.is_some();
-    let after: Vec<&MultiShard> = after.shards.iter().filter(has_roles).collect();
-    for old in before.shards.iter().filter(has_roles) {
-        let new = after.iter().find(|new| new.metadata.name == old.metadata.name);
+    // All shards of a database have the same roles.
+    let leads = |shard: &&MultiShard| shard.spec.leads_database();
+    let after: Vec<&MultiShard> = after.shards.iter().filter(leads).collect();
+    for old in before.shards.iter().filter(leads) {
+        let new = after.iter().find(|new| new.spec.database == old.spec.database);
         lines.extend(new.and_then(|new| roles(&old.spec, &new.spec)));
     }
     lines.into_iter().map(|line| (Disruption::ClientsRestricted, line)).collect()

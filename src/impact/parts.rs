@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use multigres_crds::kind::ChildKind;
+use multigres_crds::labels::Component;
 use multigres_crds::resolve::{Children, section_is_managed};
 use multigres_crds::v1alpha1::{MultiShardSpec, MultigresCluster};
 use multigres_crds::{GROUP, defaults, labels};
+use strum::IntoEnumIterator;
 
 use crate::build::{Environment, Manifest, render_children};
 
@@ -27,6 +29,11 @@ impl ShardName {
             range: spec.shard.clone(),
         }
     }
+
+    /// True for the only shard of the table group `default`.
+    pub fn is_default(&self) -> bool {
+        self.table_group == defaults::TABLE_GROUP && self.range == defaults::ALL_KEYS
+    }
 }
 
 impl fmt::Display for ShardName {
@@ -43,8 +50,8 @@ impl fmt::Display for ShardName {
 /// Identifies a workload or volume independently of its object name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Part {
-    /// A component of the whole cluster, or of a cell.
-    Component { name: String, cell: Option<String> },
+    /// A component of the whole cluster or of a cell, which may serve only one shard.
+    Component { name: &'static str, cell: Option<String>, unit: Option<ShardName> },
     /// The instances of a pool.
     Pool { shard: ShardName, pool: String },
     /// The backup volume of a shard.
@@ -68,14 +75,19 @@ impl Part {
             (Some(shard), None) if manifest.resource.kind == "PersistentVolumeClaim" => {
                 Some(Self::Backups(shard))
             }
-            (None, None) if is_workload => {
-                Some(Self::Component { name: label(labels::COMPONENT)?, cell: label(labels::CELL) })
+            (unit, None) if is_workload => {
+                Some(Self::Component { name: program(manifest)?.as_str(), cell: label(labels::CELL), unit })
             }
             _ => None,
         }
     }
 
-    /// The shard to which the part belongs.
+    /// The shard with which the part is removed.
+    pub fn owner(&self) -> Option<&ShardName> {
+        if let Self::Component { unit, .. } = self { unit.as_ref() } else { self.shard() }
+    }
+
+    /// The shard whose data the part stores.
     pub fn shard(&self) -> Option<&ShardName> {
         match self {
             Self::Component { .. } => None,
@@ -84,11 +96,25 @@ impl Part {
     }
 }
 
+/// The component of a workload, whether it serves the cluster, a cell or a unit.
+fn program(manifest: &Manifest) -> Option<Component> {
+    let label = manifest.label(labels::COMPONENT)?;
+    Some(match Component::iter().find(|component| component.as_str() == label)? {
+        Component::UnitGateway => Component::MultiGateway,
+        Component::UnitOrch => Component::MultiOrch,
+        Component::CellEtcd => Component::Etcd,
+        component => component,
+    })
+}
+
 impl fmt::Display for Part {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Component { name, cell: Some(cell) } => write!(f, "{name} {cell}"),
-            Self::Component { name, cell: None } => f.write_str(name),
+            Self::Component { name, cell, unit } => {
+                f.write_str(name)?;
+                cell.iter().try_for_each(|cell| write!(f, " {cell}"))?;
+                unit.iter().try_for_each(|unit| write!(f, " of {unit}"))
+            }
             Self::Pool { shard, pool } => write!(f, "{shard} {pool}"),
             Self::Backups(shard) => write!(f, "{shard} backups"),
         }
@@ -97,8 +123,8 @@ impl fmt::Display for Part {
 
 /// The object of a part.
 pub struct Built {
-    /// Kind of the child from which it is built.
-    child: ChildKind,
+    /// The kind whose section decides if the object is managed.
+    section: ChildKind,
     /// The object.
     pub manifest: Manifest,
 }
@@ -123,6 +149,11 @@ impl Built {
         self.manifest.resource.kind == "Deployment"
     }
 
+    /// True if the pods belong to a shard with a topology root of its own.
+    pub fn is_of_unit(&self) -> bool {
+        self.manifest.label(labels::UNIT).is_some()
+    }
+
     /// Storage request of each volume, as it was written.
     pub fn storage(&self) -> Option<&str> {
         self.manifest.storage_request()
@@ -137,9 +168,11 @@ pub fn parts(children: &Children, environment: &Environment) -> Parts {
     let (mut parts, mut last) = (Parts::new(), None);
     for manifest in render_children(children, environment) {
         if manifest.resource.group == GROUP {
-            last = ChildKind::named(&manifest.resource.kind);
-        } else if let (Some(part), Some(child)) = (Part::of(&manifest), last) {
-            parts.insert(part, Built { child, manifest });
+            // The etcd of a cell belongs to the section of the cells.
+            let of_cell = manifest.label(labels::CELL).map(|_| ChildKind::MultiCell);
+            last = of_cell.or_else(|| ChildKind::named(&manifest.resource.kind));
+        } else if let (Some(part), Some(section)) = (Part::of(&manifest), last) {
+            parts.insert(part, Built { section, manifest });
         }
     }
     parts
@@ -147,6 +180,6 @@ pub fn parts(children: &Children, environment: &Environment) -> Parts {
 
 /// The parts that the cluster manages after the update.
 pub fn managed_by(cluster: &MultigresCluster, mut parts: Parts) -> Parts {
-    parts.retain(|_, built| section_is_managed(&cluster.spec, built.child));
+    parts.retain(|_, built| section_is_managed(&cluster.spec, built.section));
     parts
 }

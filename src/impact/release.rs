@@ -3,7 +3,7 @@
 use kube::ResourceExt;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{Children, section_is_managed};
-use multigres_crds::v1alpha1::{MultigresCluster, MultigresClusterSpec};
+use multigres_crds::v1alpha1::{MultigresCluster, MultigresClusterSpec, TopoServer};
 use multigres_crds::with_child_type;
 use multigres_webhooks::report::Report;
 
@@ -12,8 +12,12 @@ use super::{Consequence, Disruption, ShardName};
 /// Lists the children that the cluster no longer manages. They and their objects stay as they are.
 pub fn released(children: &Children, new: &MultigresCluster) -> Vec<Consequence> {
     let released = ChildKind::ALL.into_iter().filter(|kind| !section_is_managed(&new.spec, *kind));
-    let lines = released.filter_map(|kind| line(&why(kind, &new.spec), kind, &names(kind, children)));
-    lines.map(|line| (Disruption::Released, line)).collect()
+    let lines = released.flat_map(|kind| {
+        let etcds = children.all::<TopoServer>().filter(|etcd| etcd.spec.section() == kind);
+        let (why, etcds): (_, Vec<_>) = (why(kind, &new.spec), etcds.map(ResourceExt::name_any).collect());
+        [line(&why, kind, &names(kind, children)), line(&why, ChildKind::TopoServer, &etcds)]
+    });
+    lines.flatten().map(|line| (Disruption::Released, line)).collect()
 }
 
 /// The change that causes the release.
@@ -24,9 +28,10 @@ fn why(kind: ChildKind, new: &MultigresClusterSpec) -> String {
     format!("{}.managed true → false", kind.section())
 }
 
-/// Names of the children, as messages contain them.
+/// Names of the children except etcds, as messages contain them.
 fn names(kind: ChildKind, children: &Children) -> Vec<String> {
     match kind {
+        ChildKind::TopoServer => Vec::new(),
         ChildKind::MultiCell => children.cells.iter().map(|cell| cell.spec.to_string()).collect(),
         ChildKind::MultiShard => {
             children.shards.iter().map(|shard| ShardName::of(&shard.spec).to_string()).collect()

@@ -1,5 +1,7 @@
+mod roots;
+
 use generators::admissible;
-use multigres_webhooks::knowledge::lookup::Offline;
+use multigres_webhooks::knowledge::lookup::{Known, Offline};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -380,7 +382,9 @@ fn in_one_unit(value: &Value) -> Value {
 fn replaced_pods(old: &MultigresCluster, new: &MultigresCluster) -> i32 {
     let [before, after] = [old, new].map(|cluster| render(cluster, &Environment::default()));
     let replaced = |old: &Manifest| {
-        let new = after.iter().find(|new| new.key() == old.key())?;
+        // Random clusters can have two workloads with one name, which admission refuses.
+        let is_same = |new: &&Manifest| new.key() == old.key() && new.match_labels().eq(old.match_labels());
+        let new = after.iter().find(is_same)?;
         let pods = old.replicas()?.min(new.replicas()?);
         let [old, new] = [old, new].map(|workload| workload.pod_template().map(in_one_unit));
         (old != new).then_some(pods)

@@ -133,7 +133,7 @@ async fn fields_that_are_set_keep_their_values() {
         json!({
             "/admin/spec/image": defaults::MULTIGRES_IMAGE, "/orchestrator/managed": true,
             "/cells/managed": true, "/databases/managed": true, "/databases/images": images(),
-            "/databases/postgresql": sizing(),
+            "/databases/postgresql": sizing(), "/databases/defaultDatabase": "short",
         })
     );
 }
@@ -147,12 +147,12 @@ async fn the_samples_of_the_proposal_get_only_expected_defaults() {
         "/admin": component, "/orchestrator": component, "/cells/managed": true,
         "/cells/multiGatewayImage": defaults::MULTIGRES_IMAGE, "/databases/images": images(),
         "/databases/postgresql": sizing(), "/networkPolicy": {"enabled": true}, "/backup": backups(),
-        "/workloadRevision": revision::NEWEST,
+        "/workloadRevision": revision::NEWEST, "/databases/defaultDatabase": "production_db",
     });
     let proposal = json!({
         "/databases/images": images(), "/databases/postgresql": sizing(),
         "/networkPolicy": {"enabled": true}, "/backup": backups(),
-        "/workloadRevision": revision::NEWEST,
+        "/workloadRevision": revision::NEWEST, "/databases/defaultDatabase": "users_db",
     });
     for (sample, expected) in [(PROPOSAL, proposal), (TABLE_GROUPS, sharded)] {
         let mut cluster: Value = serde_saphyr::from_str(&own(sample, &namespace.name)).unwrap();

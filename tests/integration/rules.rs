@@ -12,6 +12,7 @@ pub mod passed_on;
 pub mod reasons;
 mod shards;
 mod sharing;
+mod units;
 mod update;
 mod warnings;
 
@@ -69,6 +70,7 @@ fn creations() -> impl Iterator<Item = &'static Case> {
         .chain(passed_on::CASES)
         .chain(sharing::CASES)
         .chain(parameters::CASES)
+        .chain(units::CASES)
 }
 
 pub fn sound() -> Value {
@@ -214,7 +216,7 @@ fn every_rule_has_a_refused_and_an_allowed_case() {
     let updates = update::CASES.iter().flat_map(|(_, cases)| *cases);
     let (mut refused, mut passed) = (BTreeSet::new(), BTreeSet::new());
     let of_backups = backups::CASES.iter().chain(backups::REQUESTED);
-    for (rule, _, causes) in creations().chain(of_backups).chain(updates) {
+    for (rule, _, causes) in creations().chain(of_backups).chain(updates).chain(units::STORED) {
         let tried = if causes.is_empty() { &mut passed } else { &mut refused };
         tried.insert(*rule);
     }
@@ -226,7 +228,8 @@ fn every_rule_has_a_refused_and_an_allowed_case() {
         assert!(refused.contains(rule.id), "{}: no case that is refused", rule.id);
         assert!(passed.contains(rule.id), "{}: no case that passes", rule.id);
     }
-    let of_clusters = warnings::CREATED.iter().chain(warnings::CHANGED).map(|(rule, ..)| *rule);
+    let of_clusters =
+        warnings::CREATED.iter().chain(warnings::CHANGED).chain(units::WARNED).map(|(rule, ..)| *rule);
     let of_children = children::WARNED.iter().map(|(rule, ..)| *rule);
     let warned: BTreeSet<&str> = of_clusters.chain(of_children).collect();
     for rule in multigres_webhooks::rules::WARNINGS {

@@ -84,7 +84,17 @@ spec:
       - name: zone-b
         spec:
           multiGateway: {service: {type: ClusterIP, ipFamilyPolicy: PreferDualStack}}
+          topoServer:
+            managedSpec:
+              image: example.com/etcd:v3.6.8
+              replicas: 5
+              dataVolumeClaimTemplate:
+                accessModes: [ReadWriteOnce]
+                storageClassName: fast
+                resources: {requests: {storage: 1Gi}}
+              resources: *resources
   databases:
+    defaultDatabase: short
     images:
       postgres: example.com/shared/postgres:17.5
       pgctld: example.com/shared/pgctld:v1
@@ -148,6 +158,16 @@ spec:
                 serviceAccountName: replica
       - name: full
         spec:
+          gateway:
+            replicas: 1
+            resources: *resources
+            service:
+              type: LoadBalancer
+              port: 6432
+              reads: true
+              ipFamilyPolicy: PreferDualStack
+              annotations: {example.com/internal: "true"}
+              loadBalancerSourceRanges: [10.0.0.0/8]
           postgresExporter:
             enabled: true
             image: example.com/own/exporter:v1

@@ -6,6 +6,7 @@
 //! applied by the controllers, and are visible in the children.
 
 mod additions;
+mod default_database;
 #[cfg(test)]
 mod tests;
 
@@ -94,8 +95,16 @@ fn cells(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
 }
 
 fn databases(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
-    if !is_map(spec, "databases") {
+    let default = match spec.at(&default_database::PATH) {
+        Some(_) => None,
+        None => before(old, &default_database::PATH).or_else(|| default_database::choose(spec, old)),
+    };
+    // The default database outlasts the section, so that no other database ever gets its gateways.
+    if !spec.field("databases").map_or(default.is_some(), Json::is_map) {
         return;
+    }
+    if let Some(name) = default {
+        additions.set(&default_database::PATH, name);
     }
     let path = |image| ["databases", "images", image];
     let (camel, lower) = (path("multiPooler"), path("multipooler"));

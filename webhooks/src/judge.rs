@@ -45,7 +45,8 @@ pub fn cluster(
     let (mut consequences, mut advice) = (Vec::new(), Vec::new());
     // If only the metadata changes, the spec is not checked.
     if old.is_none_or(|old| old.object.spec != new.object.spec) {
-        let found = rules::all().of_cluster(new, old, cx.lookup);
+        let applied = rules::for_cluster(&new.object.spec, old.map(|old| &old.object.spec));
+        let found = applied.of_cluster(new, old, cx.lookup);
         let before = || rules::errors().of_cluster(old?, None, cx.lookup).fingerprints().into();
         advice = sorted.extend(found, before);
         if let Some((impact, old)) = cx.impact.zip(old).filter(|_| sorted.errors.is_empty()) {

@@ -10,6 +10,7 @@ mod availability;
 mod backups;
 pub mod child_protection;
 mod conflicts;
+mod default_database;
 pub(crate) mod deletion_protection;
 mod etcd_version;
 mod forced_rollouts;
@@ -44,9 +45,12 @@ mod storage;
 pub mod text;
 mod topology;
 mod topology_moves;
+mod units;
 mod unpausing;
 mod volumes;
 mod workload_revision;
+
+use multigres_crds::v1alpha1::MultigresClusterSpec;
 
 use crate::engine::rule::{Guard, Rule};
 use crate::engine::rule_set::RuleSet;
@@ -56,6 +60,15 @@ use crate::lazy::Lazy;
 pub(crate) fn all() -> &'static RuleSet {
     static ALL: Lazy<RuleSet> = Lazy::new(|| RuleSet::of(RULES.iter().chain(WARNINGS)));
     &ALL
+}
+
+/// The rules for a cluster with this spec. For one that is too large, the others would take too long.
+pub(crate) fn for_cluster(
+    new: &MultigresClusterSpec,
+    old: Option<&MultigresClusterSpec>,
+) -> &'static RuleSet {
+    static SIZE: Lazy<RuleSet> = Lazy::new(|| RuleSet::of([&units::C33]));
+    if units::is_too_large(new, old) { &SIZE } else { all() }
 }
 
 /// The rules that refuse objects.
@@ -108,6 +121,9 @@ pub const RULES: &[Rule] = &[
     topology::C27,
     conflicts::C30,
     postgres_version::C31,
+    default_database::C32,
+    units::C33,
+    topology::C34,
     immutable::U01,
     topology_moves::U02,
     immutable::U03,
@@ -122,8 +138,12 @@ pub const RULES: &[Rule] = &[
     quorum::U13,
     immutable::U14,
     etcd_version::U15,
+    default_database::U16,
+    shared_gateways::U17,
+    units::U18,
     standalone::K03,
     standalone::K04,
+    shared_gateways::K07,
     requested_backups::B01,
     requested_backups::B02,
     schedules::B03,
@@ -157,6 +177,8 @@ pub const GUARDS: &[Guard] = &[
 pub const WARNINGS: &[Rule] = &[
     unpausing::W16,
     shared_gateways::W23,
+    units::W33,
+    units::W34,
     logins::L04,
     logins::L03,
     forced_rollouts::W19,
@@ -177,7 +199,7 @@ pub const WARNINGS: &[Rule] = &[
     workload_revision::W18,
     standalone::W17,
     availability::W24,
-    availability::W05,
+    shared_gateways::W05,
     availability::W25,
     availability::W06,
     open_gateways::W10,

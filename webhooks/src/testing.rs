@@ -57,6 +57,37 @@ pub fn small() -> Value {
     )
 }
 
+/// The small cluster with other databases, separated by spaces. `a` is one in the short form, `a/tg/2` is a table
+/// group with two shards, and `*a` is the default database.
+pub fn with_databases(databases: &str) -> Value {
+    let mut cluster = small();
+    let [short, full] = [SHORT, FULL].map(|at| cluster.pointer(at).unwrap()["spec"].clone());
+    let (mut section, mut templates) = (json!({}), Vec::<Value>::new());
+    for word in databases.split_whitespace() {
+        if let Some(name) = word.strip_prefix('*') {
+            section["defaultDatabase"] = json!(name);
+        } else if let [database, name, shards] = word.split('/').collect::<Vec<_>>()[..] {
+            let mut group = full["tableGroups"][0].clone();
+            group["name"] = json!(name);
+            group["partitioning"]["shards"] = json!(shards.parse::<i32>().unwrap());
+            match templates.last_mut().filter(|last| last["name"] == database) {
+                Some(last) => last["spec"]["tableGroups"].as_array_mut().unwrap().push(group),
+                None => templates.push(json!({"name": database, "spec": {"tableGroups": [group]}})),
+            }
+        } else {
+            templates.push(json!({"name": word, "spec": short}));
+        }
+    }
+    section["templates"] = templates.into();
+    cluster["spec"]["databases"] = section;
+    cluster
+}
+
+/// An edit that gives the first cell a managed etcd.
+pub fn cell_etcd(managed_spec: &Value) -> Edit {
+    edit("/spec/cells/templates/0", "/spec", json!({"topoServer": {"managedSpec": managed_spec}}))
+}
+
 /// Path of the database in the short form.
 pub const SHORT: &str = "/spec/databases/templates/0";
 /// Path of the database in the full form.

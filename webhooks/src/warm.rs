@@ -43,13 +43,15 @@ mod tests {
     }
 
     /// Files with lazy values that requests do not create.
-    const EXCEPT: [&str; 4] = [
+    const EXCEPT: [&str; 5] = [
         // It calls `count` itself.
         "webhooks/src/document/schema.rs",
         // `warm` creates the default backup.
         "crds/src/resolve/backups.rs",
         // The commands do not handle requests.
         "src/cli/",
+        // It lasts for one operation of a controller.
+        "src/topology/etcd.rs",
         // Only used by a test.
         "src/topology/backups.rs",
     ];

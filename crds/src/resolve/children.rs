@@ -8,12 +8,12 @@ use super::default_values;
 use super::gateway::gateway;
 use super::observability::pod_observability;
 use super::placement::placement;
-use super::topology::{cell_root, global_topology, internal_tls};
+use super::topology::{CellEtcd, cell_etcds, cell_root, global_topology, internal_tls, managed_etcd};
 use super::units::{UnitSource, in_root, own_databases, units};
 use crate::kind::ChildKind;
 use crate::labels::{Component, Labels};
 use crate::v1alpha1::*;
-use crate::{defaults, names, revision};
+use crate::{address, defaults, names, revision};
 
 /// The children of all managed sections.
 pub fn children(cluster: &MultigresCluster) -> Children {
@@ -38,9 +38,11 @@ pub fn children_without_shards(cluster: &MultigresCluster) -> Children {
     let roots = || [None].into_iter().chain(units.iter().map(Some));
     let cells = || resolver.spec.cells.templates.iter().filter(|_| is_managed(ChildKind::MultiCell));
     let mut orchs = roots().filter(|_| is_managed(ChildKind::MultiOrch)).map(|unit| resolver.orch(unit));
+    let global_etcd = || resolver.spec.global_topo_server.managed_spec.clone().unwrap_or_default();
+    let etcds = cell_etcds(resolver.spec).filter(|_| is_managed(ChildKind::MultiCell));
     Children {
-        topo_server: is_managed(ChildKind::TopoServer).then(|| resolver.topo_server()),
-        cell_topo_servers: Vec::new(),
+        topo_server: is_managed(ChildKind::TopoServer).then(|| resolver.topo_server(global_etcd(), None)),
+        cell_topo_servers: etcds.map(|etcd| resolver.cell_topo_server(etcd)).collect(),
         admin: is_managed(ChildKind::MultiAdmin).then(|| resolver.admin()),
         orch: orchs.next(),
         unit_orchs: orchs.collect(),
@@ -104,11 +106,22 @@ impl<'a> ChildResolver<'a> {
         }
     }
 
-    fn topo_server(&self) -> TopoServer {
-        let template = self.spec.global_topo_server.managed_spec.clone().unwrap_or_default();
+    fn cell_topo_server(&self, etcd: CellEtcd<'_>) -> TopoServer {
+        let template = ManagedTopoServerSpec {
+            image: Some(etcd.image.to_owned()),
+            replicas: Some(etcd.replicas),
+            data_volume_claim_template: etcd.spec.data_volume_claim_template.clone(),
+            resources: etcd.spec.resources.clone(),
+            placement: etcd.cell.spec.placement.clone(),
+            ..ManagedTopoServerSpec::default()
+        };
+        self.topo_server(template, Some(etcd.cell.name.clone()))
+    }
+
+    fn topo_server(&self, template: ManagedTopoServerSpec, cell: Option<String>) -> TopoServer {
         let spec = TopoServerSpec {
             cluster: self.name.clone(),
-            cell: None,
+            cell,
             image: template.image.unwrap_or_else(|| defaults::ETCD_IMAGE.to_owned()),
             replicas: template.replicas.unwrap_or(defaults::ETCD_REPLICAS),
             data_volume_claim_template: template
@@ -124,7 +137,7 @@ impl<'a> ChildResolver<'a> {
             paused: self.paused,
         };
         TopoServer {
-            metadata: self.metadata(names::etcd(&self.name), &self.labels(Component::Etcd)),
+            metadata: self.metadata(spec.names().name().to_owned(), &spec.labels()),
             spec,
             status: None,
         }
@@ -205,7 +218,16 @@ impl<'a> ChildResolver<'a> {
             return in_root(&TopologyReference { address, root_path, tls }, unit);
         }
         let global = in_root(&self.global_topology, unit);
-        TopologyReference { root_path: cell_root(&global.root_path, &template.name), ..global }
+        let root_path = cell_root(&global.root_path, &template.name);
+        if managed_etcd(template).is_none() {
+            return TopologyReference { root_path, ..global };
+        }
+        let address = address::of_etcd(&names::Etcd::of(&self.name, Some(&template.name)), &self.namespace);
+        TopologyReference {
+            address,
+            root_path,
+            tls: self.pods.internal_tls_secret_ref.as_ref().map(TopologyTls::of),
+        }
     }
 
     pub fn retention(&self) -> RetentionPolicy {

@@ -1,11 +1,11 @@
 //! Resolves a gateway and its Service.
 
 use super::default_values;
-use crate::defaults;
 use crate::revision::{FIRST, REVISION_4};
 use crate::v1alpha1::{
     CellTemplate, DatabaseTemplateSpec, Gateway, GatewayService, MultigresClusterSpec, ServiceType,
 };
+use crate::{defaults, range};
 
 /// The gateway of a cell, or the one that a unit of a database has in this cell.
 pub fn gateway(
@@ -36,9 +36,12 @@ pub fn gateway(
 
 /// The Service of a unit. It has the type `ClusterIP` by default, because each unit would otherwise cost a load balancer
 /// in each cell. One that is exposed gets the cell's annotations and ranges, which may keep it off the internet.
-fn unit_service(own: GatewayService, cell: GatewayService) -> GatewayService {
+fn unit_service(own: GatewayService, mut cell: GatewayService) -> GatewayService {
     let type_ = own.type_.unwrap_or(ServiceType::ClusterIP);
     let is_exposed = type_ != ServiceType::ClusterIP;
+    // The API server refuses the annotation with ranges for other types.
+    let fits_type = |key: &str| type_ == ServiceType::LoadBalancer || key != range::ANNOTATION;
+    cell.annotations.retain(|key, _| fits_type(key) && !claims_an_address(key));
     let (annotations, ranges) = (own.annotations, own.load_balancer_source_ranges);
     GatewayService {
         type_: Some(type_),
@@ -52,6 +55,26 @@ fn unit_service(own: GatewayService, cell: GatewayService) -> GatewayService {
             ranges
         },
     }
+}
+
+/// True for a known annotation that gives a Service a DNS name, an IP address or a named load balancer. Services of
+/// different shards must not share one, because clients would reach any of them.
+pub fn claims_an_address(annotation: &str) -> bool {
+    const ENDINGS: [&str; 12] = [
+        "hostname",
+        "loadBalancerIPs",
+        "/ips",
+        "load-balancer-ip-addresses",
+        "load-balancer-ipv4",
+        "load-balancer-ipv6",
+        "load-balancer-name",
+        "eip-allocations",
+        "private-ipv4-addresses",
+        "ipv6-addresses",
+        "dns-label-name",
+        "pip-name",
+    ];
+    ENDINGS.iter().any(|ending| annotation.ends_with(ending))
 }
 
 /// The Service of a gateway with its defaults. A false `reads` is left out, so that older children stay as they are.
@@ -75,6 +98,19 @@ pub fn reads_port(service: &GatewayService) -> Option<i32> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_unit_inherits_only_annotations_that_fit_a_further_service() {
+        let keys = ["external-dns.alpha.kubernetes.io/hostname", "internal", range::ANNOTATION];
+        let annotations = keys.map(|key| (key.to_owned(), String::new())).into();
+        let cell = GatewayService { annotations, ..Default::default() };
+        for (type_, expected) in
+            [(ServiceType::LoadBalancer, &keys[1..]), (ServiceType::NodePort, &keys[1..2])]
+        {
+            let own = GatewayService { type_: Some(type_), ..Default::default() };
+            assert_eq!(unit_service(own, cell.clone()).annotations.keys().collect::<Vec<_>>(), expected);
+        }
+    }
 
     #[test]
     fn reads_have_their_own_port_since_revision_4() {

@@ -5,7 +5,7 @@
 use super::backups::backup_location;
 use super::children::section_is_managed;
 use super::pools::{TableGroupSource, key_ranges, table_groups};
-use super::topology::internal_tls;
+use super::topology::{cell_etcds, internal_tls};
 use super::units::{default_database, has_default_shard, is_unit};
 use crate::kind::ChildKind;
 use crate::names;
@@ -49,17 +49,7 @@ pub fn each_object(cluster: &MultigresCluster, f: &mut dyn FnMut(ObjectOrigin, &
         own("Secret", &names::internal_tls_authority(name));
     }
     if is_managed(ChildKind::TopoServer) {
-        own("TopoServer", &names::etcd(name));
-        own("StatefulSet", &names::etcd(name));
-        own("PodDisruptionBudget", &names::etcd(name));
-        if has_policies {
-            own("NetworkPolicy", &names::etcd(name));
-        }
-        own("Service", &names::etcd_peer(name));
-        own("Service", &names::etcd_client(name));
-        if spec.workload_revision.is_some_and(|revision| revision >= REVISION_2) {
-            own("ConfigMap", &names::etcd_settings(name));
-        }
+        each_of_etcd(&names::Etcd::of(name, None), spec, &mut own);
     }
     if is_managed(ChildKind::MultiAdmin) {
         own("MultiAdmin", &names::admin(name));
@@ -90,13 +80,18 @@ pub fn each_object(cluster: &MultigresCluster, f: &mut dyn FnMut(ObjectOrigin, &
             }
         }
     }
+    for etcd in cell_etcds(spec).filter(|_| is_managed(ChildKind::MultiCell)) {
+        each_of_etcd(&names::Etcd::of(name, Some(&etcd.cell.name)), spec, &mut |kind, name| {
+            f(ObjectOrigin::Cell { cell: etcd.index }, kind, name);
+        });
+    }
     for (database, template) in spec.databases.iter().flat_map(|databases| &databases.templates).enumerate() {
         if is_managed(ChildKind::MultiShard) {
             each_of_database(name, database, template, spec, f);
         }
         each_unit(name, template, spec, &mut |group, unit| {
             each_of_unit(unit, spec, &mut |kind, name| {
-                f(ObjectOrigin::TableGroup { database, group }, kind, name)
+                f(ObjectOrigin::TableGroup { database, group }, kind, name);
             });
         });
     }
@@ -119,10 +114,13 @@ pub fn each_child(cluster: &MultigresCluster, f: &mut dyn FnMut(ChildKind, &str)
                 }
             }
             ChildKind::MultiCell => {
+                for etcd in cell_etcds(spec) {
+                    f(ChildKind::TopoServer, names::Etcd::of(name, Some(&etcd.cell.name)).name());
+                }
                 cells().for_each(|cell| f(kind, &names::cell(name, cell)));
                 for database in databases() {
                     each_unit(name, database, spec, &mut |_, unit| {
-                        cells().for_each(|cell| f(kind, &unit.cell(cell)))
+                        cells().for_each(|cell| f(kind, &unit.cell(cell)));
                     });
                 }
             }
@@ -132,6 +130,18 @@ pub fn each_child(cluster: &MultigresCluster, f: &mut dyn FnMut(ChildKind, &str)
                 }
             }
         }
+    }
+}
+
+fn each_of_etcd(etcd: &names::Etcd, spec: &MultigresClusterSpec, f: &mut dyn FnMut(&'static str, &str)) {
+    let policy = spec.has_network_policies().then_some("NetworkPolicy");
+    for kind in ["TopoServer", "StatefulSet", "PodDisruptionBudget"].into_iter().chain(policy) {
+        f(kind, etcd.name());
+    }
+    f("Service", &etcd.peer());
+    f("Service", &etcd.client());
+    if spec.workload_revision.is_some_and(|revision| revision >= REVISION_2) {
+        f("ConfigMap", &etcd.settings());
     }
 }
 

@@ -46,7 +46,43 @@ pub fn global_endpoints(cluster: &MultigresCluster) -> BTreeSet<Endpoint> {
     address::managed_endpoints(&name, &namespace, replicas.unwrap_or(defaults::ETCD_REPLICAS))
 }
 
-/// The root path of a cell without its own topology.
+/// The etcd that a cell asks the operator to create.
+#[derive(Clone, Copy, Debug)]
+pub struct CellEtcd<'a> {
+    /// Index of the cell's template.
+    pub index: usize,
+    /// The template.
+    pub cell: &'a CellTemplate,
+    /// The written fields of the etcd.
+    pub spec: &'a ManagedCellTopoServer,
+    /// Its own image, or that of the global etcd.
+    pub image: &'a str,
+    /// Number of members.
+    pub replicas: i32,
+}
+
+/// The etcds of the cells, also of unmanaged ones.
+pub fn cell_etcds(cluster: &MultigresClusterSpec) -> impl Iterator<Item = CellEtcd<'_>> {
+    let global = cluster.global_topo_server.managed_spec.as_ref().and_then(|etcd| etcd.image.as_deref());
+    cluster.cells.templates.iter().enumerate().filter_map(move |(index, cell)| {
+        let spec = managed_etcd(cell)?;
+        let image = spec.image.as_deref().or(global).unwrap_or(defaults::ETCD_IMAGE);
+        Some(CellEtcd {
+            index,
+            cell,
+            spec,
+            image,
+            replicas: spec.replicas.unwrap_or(defaults::ETCD_REPLICAS),
+        })
+    })
+}
+
+/// The template of a cell's etcd. `external` has precedence over it.
+pub(super) fn managed_etcd(cell: &CellTemplate) -> Option<&ManagedCellTopoServer> {
+    cell.spec.topo_server.as_ref().filter(|topology| topology.external.is_none())?.managed_spec.as_deref()
+}
+
+/// The root path of a cell without an external topology.
 pub fn cell_root(global_root: &str, cell: &str) -> String {
     format!("{global_root}/{cell}")
 }

@@ -58,6 +58,20 @@ pub fn units(spec: &MultigresClusterSpec) -> Vec<UnitSource<'_>> {
     units
 }
 
+/// Number of units, without listing them.
+pub fn unit_count(spec: &MultigresClusterSpec) -> i64 {
+    if default_database(spec).is_none() {
+        return 0;
+    }
+    let shards = |DatabaseTemplate { spec, .. }: &DatabaseTemplate| -> i64 {
+        if spec.table_groups.is_empty() {
+            return (!spec.pools.is_empty()).into();
+        }
+        spec.table_groups.iter().map(|group| i64::from(group.partitioning.shards.max(0))).sum()
+    };
+    templates(spec).map(shards).sum::<i64>() - i64::from(!behind_own_gateways(spec).is_empty())
+}
+
 /// The databases that have a shard in the cluster's own topology root.
 pub(super) fn own_databases(spec: &MultigresClusterSpec) -> Vec<&String> {
     match default_database(spec) {

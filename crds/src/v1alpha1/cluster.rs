@@ -408,12 +408,37 @@ pub struct GatewayTemplate {
     pub tls: Option<GatewayTls>,
 }
 
-/// A cell's own topology server.
+/// A cell's own topology server. Set either `managedSpec` or `external`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct CellTopoServer {
+    /// An etcd that the operator creates, with the placement of the cell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub managed_spec: Option<Box<ManagedCellTopoServer>>,
     /// An existing etcd.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<CellExternalTopoServer>,
+}
+
+/// The etcd that the operator creates for one cell.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ManagedCellTopoServer {
+    /// Image of etcd. Default: `globalTopoServer.managedSpec.image`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 512))]
+    pub image: Option<String>,
+    /// Members of etcd: 1, 3, 5 or 7. Default: 3. Cannot be changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 7), extend("enum" = [1, 3, 5, 7]))]
+    #[x_kube(validation = ("self == oldSelf", "replicas cannot be changed: changing etcd's membership is not implemented"))]
+    pub replicas: Option<i32>,
+    /// The volume of each member. Default: 10Gi, `ReadWriteOnce`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_volume_claim_template: Option<VolumeClaimTemplate>,
+    /// CPU and memory of each member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resources: Option<ResourceRequirements>,
 }
 
 /// An existing etcd that serves one cell.

@@ -106,7 +106,7 @@ pub struct TopologyReference {
     #[schemars(length(min = 1, max = 2048))]
     pub address: String,
     /// The key prefix of the topology.
-    #[schemars(length(min = 1, max = 220))]
+    #[schemars(length(min = 1, max = 255))]
     pub root_path: String,
     /// TLS settings for connections to etcd.
     #[serde(default, skip_serializing_if = "Option::is_none")]

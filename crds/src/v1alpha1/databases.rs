@@ -22,7 +22,8 @@ pub struct DatabasesSection {
     /// The database that the gateways of the cells serve, if its table group `default` has one shard. Every other
     /// shard gets gateways and orchestrators of its own. Default: the first such database. Cannot be changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 63))]
+    // The schema does not allow null, which would keep the mutating webhook from setting the field.
+    #[schemars(with = "String", length(min = 1, max = 63))]
     pub default_database: Option<String>,
     /// Images of every database, unless it has its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]

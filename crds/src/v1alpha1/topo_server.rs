@@ -8,6 +8,9 @@ use super::common::*;
 use super::pods::*;
 use super::status::{ReadSecret, RolloutStatus, Truth};
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
+use crate::kind::ChildKind;
+use crate::labels::Labels;
+use crate::names;
 use crate::revision::REVISION_2;
 
 /// The etcd of a cluster's topology.
@@ -79,6 +82,21 @@ pub struct TopoServerSpec {
 }
 
 impl TopoServerSpec {
+    /// Names of the etcd's objects.
+    pub fn names(&self) -> names::Etcd {
+        names::Etcd::of(&self.cluster, self.cell.as_deref())
+    }
+
+    /// Labels of the etcd's objects.
+    pub fn labels(&self) -> Labels {
+        Labels::of_etcd(&self.cluster, self.cell.as_deref())
+    }
+
+    /// The kind whose section of the cluster decides if this etcd is managed.
+    pub fn section(&self) -> ChildKind {
+        if self.cell.is_some() { ChildKind::MultiCell } else { ChildKind::TopoServer }
+    }
+
     /// True if a member that lost its volume is replaced.
     pub fn replaces_members(&self) -> bool {
         self.pods.revision() >= REVISION_2

@@ -2,11 +2,11 @@
 
 use k8s_openapi::api::core::v1::Service;
 use multigres_crds::resolve::{self, Children};
-use multigres_crds::v1alpha1::{ClusterTls, ReadSecret};
+use multigres_crds::v1alpha1::{CellTopoServer, ClusterTls, ReadSecret};
 use multigres_crds::{address, names};
 
 use super::*;
-use crate::build::internal_tls::peers;
+use crate::build::internal_tls::{all_peers, peers};
 
 const CLUSTER: &str = "example-multigres-cluster";
 const NAMESPACE: &str = "multigres";
@@ -121,6 +121,31 @@ fn the_certificate_contains_every_name_that_clients_verify() {
     let verified: Vec<String> = members.chain([client, names::internal_server(CLUSTER, NAMESPACE)]).collect();
     assert_eq!(verified.len(), 5);
     assert!(verified.iter().all(|name| names.contains(name)), "{verified:?} {names:?}");
+}
+
+#[test]
+fn the_certificate_names_the_etcds_of_cells_in_any_order() {
+    let names = |cluster: &MultigresCluster| all_peers(cluster, &Environment::default()).dns_names;
+    let mut cluster = sample();
+    cluster.spec.tls = Some(ClusterTls { internal: Some(true) });
+    assert_eq!(names(&cluster), peers(CLUSTER, NAMESPACE, &Environment::default()).dns_names);
+    for cell in &mut cluster.spec.cells.templates {
+        cell.spec.topo_server = Some(CellTopoServer { managed_spec: Some(Box::default()), external: None });
+    }
+    let (children, certified) = (resolve::children(&cluster), names(&cluster));
+    let servers = children.cell_topo_servers.iter();
+    let members =
+        servers.flat_map(|etcd| crate::build::peers(etcd, &Environment::default())).map(|peer| peer.url);
+    let used: Vec<String> =
+        members.chain(children.cells.iter().map(|cell| cell.spec.topology.address.clone())).collect();
+    assert_eq!(used.len(), 8);
+    for address in used {
+        let host = address.trim_start_matches("https://").rsplit_once(':').unwrap().0;
+        assert!(certified.iter().any(|name| name == host), "{host}");
+    }
+    assert!(children.cells.iter().all(|cell| cell.spec.topology.tls == cell.spec.global_topology.tls));
+    cluster.spec.cells.templates.reverse();
+    assert_eq!(names(&cluster), certified);
 }
 
 #[test]

@@ -81,7 +81,7 @@ fn policies(manifests: &[Manifest]) -> Vec<NetworkPolicy> {
 }
 
 fn is_gateway(pods: &StringMap) -> bool {
-    pods["multigres.com/component"] == "multigateway"
+    ["multigateway", "unitgateway"].contains(&pods["multigres.com/component"].as_str())
 }
 
 /// Ports of gateways for PostgreSQL clients, by the arguments of multigateway.

@@ -66,7 +66,16 @@ fn services_select_the_workload_of_their_name() {
 }
 
 fn any_cluster() -> impl Strategy<Value = MultigresCluster> {
-    admissible().prop_map(|cluster| serde_json::from_value(cluster).unwrap())
+    (admissible(), any::<[bool; 2]>()).prop_map(|(cluster, [has_units, has_etcds])| {
+        let mut cluster: MultigresCluster = serde_json::from_value(cluster).unwrap();
+        if let Some(databases) = cluster.spec.databases.as_mut().filter(|_| has_units) {
+            databases.default_database = databases.templates.first().map(|database| database.name.clone());
+        }
+        for cell in cluster.spec.cells.templates.iter_mut().filter(|_| has_etcds) {
+            cell.spec.topo_server.get_or_insert_default().managed_spec = Some(Box::default());
+        }
+        cluster
+    })
 }
 
 proptest! {
@@ -141,7 +150,7 @@ proptest! {
             });
             let matching: Vec<_> = matching.collect();
             let component = labels[labels::COMPONENT].as_str();
-            prop_assert_eq!(matching.len(), usize::from(["etcd", "multipooler"].contains(&component)), "{}", pod);
+            prop_assert_eq!(matching.len(), usize::from(["etcd", "celletcd", "multipooler"].contains(&component)), "{}", pod);
             for budget in matching {
                 prop_assert_eq!(shard_of(budget.metadata.labels.as_ref().unwrap()), shard_of(labels));
             }

@@ -300,7 +300,8 @@ impl Lookup for OnlyTime {
 }
 
 fn cluster(new: &Value, old: Option<&Value>) -> Result<Report, Cause> {
-    let old = old.map(|old| defaulted(old, None));
+    // A stored object has got the defaults of a new one, as far as they existed at its creation.
+    let old = old.map(|old| defaulted(old, Some(old).filter(|old| old["metadata"]["uid"].is_string())));
     let new = defaulted(new, old.as_ref());
     let impact = ImpactCalculator { environment: Environment::default() };
     let cx = judge::Context { lookup: &OnlyTime, impact: Some(&impact) };

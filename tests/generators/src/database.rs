@@ -205,7 +205,11 @@ fn pools(cells: Vec<&'static str>) -> impl Strategy<Value = Value> {
 pub fn section(cells: Vec<&'static str>) -> impl Strategy<Value = Value> {
     (maybe(one_of(&[true])), maybe(images()), maybe(postgresql()), databases(cells)).prop_map(
         |(managed, images, postgresql, templates)| {
+            // Derived from another choice, so that seeds keep their clusters.
+            let last = templates.as_array().and_then(|templates| templates.last());
+            let default = last.filter(|_| managed.is_some()).map(|template| template["name"].clone());
             object([
+                ("defaultDatabase", default),
                 ("managed", managed),
                 ("images", images),
                 ("postgresql", postgresql),

@@ -98,6 +98,14 @@ fn restored(cluster: &mut Value, database: &str, target: Value) {
     super::database(cluster, 0)["spec"]["restoreFrom"] = from;
 }
 
+/// Gives the second database two shards, and restores it from a database with one.
+fn restored_in_two_shards(cluster: &mut Value, target: Value) {
+    let spec = &mut database(cluster, 1)["spec"];
+    spec["tableGroups"][0]["partitioning"]["shards"] = json!(2);
+    spec["restoreFrom"] = json!({"cluster": "source", "database": "short"});
+    spec["restoreFrom"]["target"] = target;
+}
+
 /// Restores the first database from a bucket into its own one.
 fn restored_from_bucket(cluster: &mut Value, prefix: &str) {
     let s3 = |prefix: &str| json!({"bucket": "backups", "region": "r", "keyPrefix": prefix});
@@ -159,6 +167,24 @@ pub const CASES: &[Case] = &[
             "Invalid",
             "spec.databases.templates[0].spec.restoreFrom.target.backup",
             "is not a backup of \"source/short\"; its newest full one is \"20260102-030003F\"",
+        )],
+    ),
+    (
+        "R01",
+        |c| restored_in_two_shards(c, json!({})),
+        &[(
+            "Forbidden",
+            "spec.databases.templates[1].spec.restoreFrom",
+            "table group \"default\" of \"source/short\" has 1 shard, and a restore does not move rows between shards",
+        )],
+    ),
+    (
+        "R01",
+        |c| restored_in_two_shards(c, json!({"lsn": "0/3000100"})),
+        &[(
+            "Forbidden",
+            "spec.databases.templates[1].spec.restoreFrom.target.lsn",
+            "is a position in the WAL of one shard, but \"full\" has 2 shards; use target.time, or no target",
         )],
     ),
     ("R01", |c| restored_from_directory(c, "old/backups"), &[]),

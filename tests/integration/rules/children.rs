@@ -166,6 +166,38 @@ pub const CHANGED: &[Case] = &[
     ),
 ];
 
+/// New shards of another database, beside the valid one.
+pub const BESIDE: &[Case] = &[
+    (
+        "K07",
+        SHARD,
+        other_database,
+        &[("Duplicate", "spec.globalTopology.rootPath", "MultiShard \"alone\" serves in this root")],
+    ),
+    (
+        "K07",
+        SHARD,
+        |c| {
+            other_database(c);
+            c["spec"]["unit"] = json!(true);
+            c["spec"]["globalTopology"]["rootPath"] = json!("/multigres/other");
+        },
+        &[],
+    ),
+];
+
+fn other_database(shard: &mut Value) {
+    shard["metadata"]["name"] = json!("other");
+    shard["spec"]["database"] = json!("other");
+}
+
+/// Waits until admission knows of the valid shard.
+pub async fn await_shard(namespace: &Namespace<'_>) {
+    let (shards, other) = (namespace.resource(SHARD.1).dry_run(), edited(sound(SHARD), other_database));
+    let is_known = || async { (!shards.create(&other).await.is_allowed()).then_some(()) };
+    eventually("admission knows of the shard", is_known).await.unwrap();
+}
+
 /// A rule, a kind with its resource, an edit, the expected warning, and an edit without this warning.
 type Warned = (&'static str, (&'static str, &'static str), fn(&mut Value), &'static str, fn(&mut Value));
 
@@ -255,7 +287,7 @@ async fn the_rules_for_adopted_children_apply() {
 }
 
 pub fn all() -> impl Iterator<Item = &'static Case> {
-    CREATED.iter().chain(CHANGED).chain(ADOPTED)
+    CREATED.iter().chain(CHANGED).chain(BESIDE).chain(ADOPTED)
 }
 
 fn held(kind: &str, answer: &Answer, causes: &[Cause]) {
@@ -276,6 +308,14 @@ async fn the_rules_for_standalone_children_apply() {
     }
     for kind in [ADMIN, CELL, SHARD, ETCD] {
         namespace.resource(kind.1).create(&sound(kind)).await.allowed();
+    }
+    await_shard(&namespace).await;
+    for (_, kind, edit, causes) in BESIDE {
+        held(
+            kind.0,
+            &namespace.resource(kind.1).dry_run().create(&edited(sound(*kind), *edit)).await,
+            causes,
+        );
     }
     for (_, kind, warned, says, silent) in WARNED {
         let children = namespace.resource(kind.1).dry_run();

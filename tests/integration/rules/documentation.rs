@@ -133,6 +133,17 @@ async fn of_updates(installation: &Installation, examples: &mut Examples) {
     }
 }
 
+async fn of_stored(installation: &Installation, examples: &mut Examples) {
+    let shell = Shell::new(installation, "examples-stored").await;
+    units::store(&shell.0).await;
+    for (rule, edit, _) in units::STORED.iter().filter(|(.., causes)| !causes.is_empty()) {
+        examples.insert(rule, shell.refusal("replace", &edited(units::stored(), *edit)).await);
+    }
+    for (rule, edit, says, _) in units::WARNED {
+        examples.insert(rule, shell.warning("replace", &edited(units::stored(), *edit), says).await);
+    }
+}
+
 async fn of_children(installation: &Installation, examples: &mut Examples) {
     let shell = Shell::new(installation, "examples-children").await;
     let of = |cases: &'static [children::Case], is_update: bool| {
@@ -153,6 +164,12 @@ async fn of_children(installation: &Installation, examples: &mut Examples) {
         let mut child = edited(children::sound(*kind), *edit);
         child["metadata"]["name"] = json!("fresh");
         examples.insert(rule, shell.warning("create", &child, says).await);
+    }
+    let shell = Shell::new(installation, "examples-beside").await;
+    shell.0.resource(children::SHARD.1).create(&children::sound(children::SHARD)).await.allowed();
+    children::await_shard(&shell.0).await;
+    for (rule, (kind, edit)) in of(children::BESIDE, false) {
+        examples.insert(rule, shell.refusal("create", &edited(children::sound(kind), edit)).await);
     }
     let shell = Shell::new(installation, "examples-adoption").await;
     for (rule, (kind, edit)) in of(children::ADOPTED, false) {
@@ -226,6 +243,7 @@ async fn examples() -> Examples {
     let mut examples = Examples::new();
     of_creations(&own, &mut examples).await;
     of_updates(&own, &mut examples).await;
+    of_stored(&own, &mut examples).await;
     of_children(&own, &mut examples).await;
     of_backups(&own, &mut examples).await;
     of_warnings(&own, &mut examples).await;

@@ -10,7 +10,7 @@ use crate::installation::binary;
 
 /// Rules that need other objects, which are unknown offline.
 pub const RULES_ABOUT_OTHERS: &[&str] =
-    &["C19", "C20", "C25", "C30", "U05", "U06", "U07", "U10", "B01", "B02", "R01", "R04", "R05"];
+    &["C19", "C20", "C25", "C30", "U05", "U06", "U07", "U10", "K07", "B01", "B02", "R01", "R04", "R05"];
 
 /// Manifests, each in its own file, with old versions of some of them.
 struct Manifests {
@@ -85,6 +85,11 @@ fn validate_refuses_the_same_updates() {
         for (rule, edit, causes) in *cases {
             manifests.add(rule, &edited(before.clone(), *edit), Some(&before), causes);
         }
+    }
+    // With its uid, the old manifest is taken for a stored object.
+    let stored = edited(units::stored(), |c| c["metadata"]["uid"] = json!("0f5c3c5e"));
+    for (rule, edit, causes) in units::STORED {
+        manifests.add(rule, &edited(units::stored(), *edit), Some(&stored), causes);
     }
     for (rule, kind, edit, causes) in children::CHANGED {
         let before = children::sound(*kind);

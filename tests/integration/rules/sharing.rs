@@ -32,11 +32,14 @@ async fn create_namesake(namespace: &Namespace<'_>) {
     let other = Namespace { installation: namespace.installation, name };
     let in_bucket = edited(sound(), |c| backed_up(c, "east"));
     other.clusters().create(&in_bucket).await.allowed();
+    let (clusters, in_bucket) = (&namespace.clusters().dry_run(), &in_bucket);
+    let says = |text: &'static str| {
+        move || async move { clusters.create(in_bucket).await.message().contains(text).then_some(()) }
+    };
+    eventually("admission refuses the place without a backup", says("is already meant for")).await.unwrap();
     let status = json!({"status": {"databases": {"short": {"backup": {"count": 1}}}}});
     other.clusters().merge_subresource("status", "sound", status).await.allowed();
-    let clusters = namespace.clusters().dry_run();
-    let is_known = || async { (!clusters.create(&in_bucket).await.is_allowed()).then_some(()) };
-    eventually("admission knows of the backup", is_known).await.unwrap();
+    eventually("admission knows of the backup", says("already holds")).await.unwrap();
 }
 
 /// Stores the backups of all databases in the bucket of the cluster with the same name.

@@ -37,6 +37,17 @@ pub const CASES: &[Stored] = &[
                     "cannot be changed from 3 to 5: changing etcd's membership is not implemented",
                 )],
             ),
+            ("U16", |c| c["spec"]["databases"]["templates"].as_array_mut().unwrap().reverse(), &[]),
+            ("U16", |c| without(&mut c["spec"], "databases"), &[]),
+            (
+                "U16",
+                |c| units::default_database(c, "full"),
+                &[(
+                    "Invalid",
+                    "spec.databases.defaultDatabase",
+                    "cannot be changed from \"short\" to \"full\"",
+                )],
+            ),
             ("U14", |c| c["spec"]["tls"] = json!({"internal": false}), &[]),
             (
                 "U14",

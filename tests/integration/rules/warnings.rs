@@ -3,7 +3,7 @@
 use super::*;
 
 /// A rule, an edit that causes a warning, a part of its text, and an edit that does not cause it.
-type Warned = (&'static str, fn(&mut Value), &'static str, fn(&mut Value));
+pub type Warned = (&'static str, fn(&mut Value), &'static str, fn(&mut Value));
 
 fn nothing(_: &mut Value) {}
 
@@ -130,12 +130,6 @@ pub const CREATED: &[Warned] = &[
         },
         "networkPolicy.clients is ignored: networkPolicy.enabled is false",
         |c| c["spec"]["networkPolicy"] = json!({"enabled": false}),
-    ),
-    (
-        "W05",
-        |c| group(c)["partitioning"]["shards"] = json!(2),
-        "Multigres serves only one shard of table group \"default\": pods stay unready in \"full/default\" (2 shards)",
-        nothing,
     ),
     (
         "W24",
@@ -342,12 +336,16 @@ pub const CREATED: &[Warned] = &[
         |c| parameters::set(c, &json!({"fsync": "on"})),
     ),
     (
-        "W23",
+        "W33",
+        |c| c["spec"]["orchestrator"] = json!({"managed": false}),
+        "orchestrator.managed is false: \"full\" stays down without its own MultiOrch",
         nothing,
-        "gateways of Multigres v0.1.0 mix up the databases of a cluster: clients of one may reach another's data",
-        |c| {
-            c["spec"]["databases"]["templates"].as_array_mut().unwrap().remove(1);
-        },
+    ),
+    (
+        "W34",
+        |c| cell(c)["spec"]["multiGateway"]["tls"] = json!({"secretRef": {"name": "gateway"}}),
+        "the certificate in multiGateway.tls must also name Service made-multigateway-full-zone-a",
+        nothing,
     ),
     (
         "W22",
@@ -376,7 +374,7 @@ pub const CHANGED: &[Warned] = &[
     (
         "W16",
         |c| c["spec"]["paused"] = json!(false),
-        "unpausing creates 7 objects, such as MultiAdmin \"sound-admin\"",
+        "unpausing creates 10 objects, such as MultiAdmin \"sound-admin\"",
         |c| c["spec"]["deletionProtection"] = json!(true),
     ),
     (

@@ -69,6 +69,7 @@ fn the_sample_gets_only_defaults_that_it_lacks() {
     });
     let revision = revision::NEWEST;
     let expected = json!({
+        "/spec/databases/defaultDatabase": "users_db",
         "/spec/databases/images": images,
         "/spec/databases/postgresql": {"sizing": "Auto"},
         "/spec/networkPolicy": {"enabled": true},
@@ -380,6 +381,7 @@ fn anything() -> impl Strategy<Value = Value> {
         "schedules",
         "retention",
         "full",
+        "defaultDatabase",
     ]);
     let leaf = prop_oneof![
         Just(json!(null)),

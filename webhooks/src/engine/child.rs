@@ -19,9 +19,15 @@ use crate::document::path::{FieldPath, Path, PathSet};
 use crate::engine::fields::{
     Field, Fields, Visit, VisitPods, clients, pod_fields, pod_observability, pull_secrets, topology_tls,
 };
+use crate::report::quote;
 
 /// Path of the global topology in a child.
 const GLOBAL_TOPOLOGY: &str = "spec.globalTopology";
+
+/// The value of an optional field in the identity of a child.
+fn or_none(value: Option<impl ToString>) -> String {
+    value.map_or_else(|| "none".to_owned(), |value| quote(&value.to_string()))
+}
 
 /// A type of child.
 pub trait ChildObject: HasKind + DeserializeOwned {
@@ -42,6 +48,11 @@ pub(crate) trait ChildFields {
     /// Immutable fields except `cluster`, and their values.
     fn identity(&self) -> Vec<(&'static str, String)> {
         Vec::new()
+    }
+
+    /// The unit to which the child belongs.
+    fn unit(&self) -> Option<Unit> {
+        None
     }
 
     /// Names of the cells in which the child has pods, and which have to exist.

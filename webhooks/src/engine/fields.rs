@@ -10,7 +10,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use multigres_crds::v1alpha1::{
     Backup, Container, DatabaseImages, DatabaseRole, GatewayService, GatewayTls, LocalObjectReference,
     NetworkPolicySettings, Observability, Placement, PodObservability, ResolvedContainer,
-    ResourceRequirements, RestoreFrom, S3Backup, SecretKeyReference, StringMap, TopologyTls,
+    ResourceRequirements, RestoreFrom, S3Backup, SecretKeyReference, StringMap, TopologyTls, Unit,
     VolumeClaimTemplate,
 };
 
@@ -205,6 +205,12 @@ fn cells<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
             }
             gateway_tls(&path, gateway.tls.as_ref(), visit);
         }
+        if let Some(etcd) = cell.spec.topo_server.as_ref().and_then(|topology| topology.managed_spec.as_ref())
+        {
+            let path = path.field("topoServer.managedSpec");
+            container(&path, etcd.image.as_ref(), etcd.resources.as_ref(), visit);
+            claim(&path, etcd.data_volume_claim_template.as_ref(), visit);
+        }
         if let Some(own) = cell.spec.topo_server.as_ref().and_then(|topology| topology.external.as_ref()) {
             let path = path.field("topoServer.external");
             visit(&path.field("address"), Field::Address(&own.address));
@@ -233,6 +239,14 @@ fn databases<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
         if let Some(exporter) = &spec.postgres_exporter {
             let path = path.field("postgresExporter");
             container(&path, exporter.image.as_ref(), exporter.resources.as_ref(), visit);
+        }
+        if let Some(gateway) = &spec.gateway {
+            let path = path.field("gateway");
+            container(&path, None, gateway.resources.as_ref(), visit);
+            // This Service has another default type, so rules check it as a whole when it is resolved.
+            if let Some(service) = &gateway.service {
+                service_fields(&path.field("service"), service, visit);
+            }
         }
         backups(&path, spec.backup.as_ref(), visit);
         restore(&path, spec.restore_from.as_deref(), visit);
@@ -348,8 +362,19 @@ pub(super) fn placement<'a>(path: &Path<'_>, placement: Option<&'a Placement>, v
 
 pub(super) fn gateway_service<'a>(path: &Path<'_>, service: &'a GatewayService, visit: Visit<'_, 'a>) {
     visit(path, Field::Service(service));
+    service_fields(path, service, visit);
+}
+
+fn service_fields<'a>(path: &Path<'_>, service: &'a GatewayService, visit: Visit<'_, 'a>) {
     visit(&path.field("annotations"), Field::Annotations(&service.annotations));
     visit(&path.field("loadBalancerSourceRanges"), Field::Ranges(&service.load_balancer_source_ranges));
+}
+
+pub(super) fn unit<'a>(path: &Path<'_>, unit: Option<&'a Unit>, visit: Visit<'_, 'a>) {
+    if let Some(unit) = unit {
+        visit(&path.field("unit.database"), Field::DatabaseName(&unit.database));
+        visit(&path.field("unit.tableGroup"), Field::TableGroupName(&unit.table_group));
+    }
 }
 
 pub(super) fn gateway_tls<'a>(path: &Path<'_>, tls: Option<&'a GatewayTls>, visit: Visit<'_, 'a>) {

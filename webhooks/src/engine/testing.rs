@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::kind::ChildKind;
-use multigres_crds::labels;
+use multigres_crds::resolve::{self, ChildType};
 use multigres_crds::v1alpha1::{MultigresBackup, MultigresCluster, StringMap};
+use multigres_crds::{children_by, labels};
 use serde_json::Value;
 
 use crate::document::Document;
@@ -19,6 +20,7 @@ use crate::engine::rule::Rule;
 use crate::engine::rule_set::RuleSet;
 use crate::knowledge::lookup::{Claim, Existing, Known, Lookup, Offline};
 use crate::rules::{RULES, WARNINGS};
+use crate::testing::reviews::children;
 use crate::testing::{Edit, decode, edited, parsed, small};
 
 fn rule(id: &str) -> &'static Rule {
@@ -30,6 +32,20 @@ pub fn found(id: &str, new: &Value, old: Option<&Value>, lookup: &dyn Lookup) ->
     let (new, old) = (new.to_string(), old.map(Value::to_string));
     let (new, old) = (decode(&new), old.as_deref().map(decode));
     summaries(RuleSet::of([rule(id)]).of_cluster(&new, old.as_ref(), lookup))
+}
+
+/// Like `found`, for a standalone child.
+pub fn found_in_child<T: ChildObject>(
+    id: &str,
+    new: &Value,
+    old: Option<&Value>,
+    lookup: &dyn Lookup,
+) -> Vec<String> {
+    summaries(RuleSet::of([rule(id)]).of_child::<T>(
+        &decode_child(new),
+        old.map(decode_child).as_ref(),
+        lookup,
+    ))
 }
 
 /// Like `found`, for a MultigresBackup.
@@ -81,6 +97,14 @@ impl Children {
     pub fn of(children: impl Iterator<Item = (ChildKind, Value)>) -> Self {
         Self(children.collect())
     }
+
+    /// The children of some kinds of a cluster.
+    pub fn of_cluster(cluster: &Value, kinds: &[ChildKind]) -> Self {
+        let cluster = serde_json::from_value(cluster.clone()).unwrap();
+        let of_kind =
+            |&kind: &ChildKind| children(kind, &cluster).into_iter().map(move |child| (kind, child));
+        Self::of(kinds.iter().flat_map(of_kind))
+    }
 }
 
 impl Lookup for Children {
@@ -91,10 +115,17 @@ impl Lookup for Children {
         Known::Yes(self.0.iter().find(is_it).map(spec))
     }
 
+    fn children(&self, _: &str, _: &str) -> Known<resolve::Children> {
+        Known::Yes(children_by!(K => {
+            let of_kind = self.0.iter().filter(|(kind, _)| *kind == K::CHILD_KIND);
+            of_kind.map(|(_, child)| serde_json::from_value::<K>(child.clone()).unwrap())
+        }))
+    }
+
     fn cells(&self, _: &str, cluster: &str) -> Known<BTreeSet<String>> {
         let cells =
             self.0.iter().filter(|(kind, _)| *kind == ChildKind::MultiCell).map(|(_, child)| &child["spec"]);
-        let of_cluster = cells.filter(|spec| spec["cluster"] == cluster);
+        let of_cluster = cells.filter(|spec| spec["cluster"] == cluster && spec["unit"].is_null());
         Known::Yes(of_cluster.filter_map(|spec| spec["cell"].as_str().map(str::to_owned)).collect())
     }
 

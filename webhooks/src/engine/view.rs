@@ -3,7 +3,12 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap};
 
-use multigres_crds::resolve::{Origin, PoolSource, TableGroupSource, table_groups};
+use multigres_crds::defaults;
+use multigres_crds::kind::ChildKind;
+use multigres_crds::resolve::{
+    CellEtcd, Origin, PoolSource, TableGroupSource, cell_etcds, default_database, section_is_managed,
+    table_groups,
+};
 use multigres_crds::v1alpha1::{
     CellTemplate, DatabaseTemplate, MultigresCluster, MultigresClusterSpec, Pool, ShortPool, TableGroup,
 };
@@ -16,6 +21,17 @@ use crate::knowledge::footprint::Footprint;
 pub(crate) const CELLS: Path<'static> = Path::new("spec.cells.templates");
 /// Path of the databases' templates.
 pub(crate) const DATABASES: Path<'static> = Path::new("spec.databases.templates");
+
+/// Path of a field of a cell's etcd.
+pub(crate) fn etcd_path(etcd: &CellEtcd<'_>, field: &str) -> FieldPath {
+    FieldPath::from(&CELLS.item(etcd.index, &etcd.cell.name).field("spec.topoServer.managedSpec"))
+        .fields(field)
+}
+
+/// True if Multigres can run a table group without units: it is `default`, and has one shard.
+pub(crate) fn is_default_shard(group: &TableGroupSource<'_>) -> bool {
+    group.name == defaults::TABLE_GROUP && group.shards <= 1
+}
 
 /// A cluster whose databases are in a uniform form, whichever form they were written in.
 pub struct View<'a> {
@@ -81,6 +97,40 @@ impl<'a> View<'a> {
         for (index, cell) in self.spec().cells.templates.iter().enumerate() {
             f(&CELLS.item(index, &cell.name), cell);
         }
+    }
+
+    /// The etcds that the operator creates for cells.
+    pub(crate) fn cell_etcds(&self) -> impl Iterator<Item = CellEtcd<'a>> {
+        let is_managed = section_is_managed(self.spec(), ChildKind::MultiCell);
+        cell_etcds(self.spec()).filter(move |_| is_managed)
+    }
+
+    /// The etcd that the operator creates for a cell.
+    pub(crate) fn cell_etcd(&self, cell: &str) -> Option<CellEtcd<'a>> {
+        self.cell_etcds().find(|etcd| etcd.cell.name == cell)
+    }
+
+    /// True if the shards of a table group are units.
+    pub(crate) fn are_units(&self, database: &Database<'_>, group: &TableGroupSource<'_>) -> bool {
+        default_database(self.spec())
+            .is_some_and(|name| name != database.template.name || !is_default_shard(group))
+    }
+
+    /// True if any shard of a database is a unit.
+    pub(crate) fn has_units(&self, database: &Database<'_>) -> bool {
+        database.groups.iter().any(|group| self.are_units(database, group))
+    }
+
+    /// A table group by the name of its database and its own.
+    pub(crate) fn group(&self, database: &str, name: &str) -> Option<(&Database<'a>, &TableGroupSource<'a>)> {
+        let database = self.databases.iter().find(|other| other.template.name == database)?;
+        Some((database, database.group(name)?))
+    }
+
+    /// Namespace and name of the cluster. Each is empty if it is absent.
+    pub(crate) fn identity(&self) -> (&'a str, &'a str) {
+        let metadata = &self.cluster.metadata;
+        (metadata.namespace.as_deref().unwrap_or_default(), metadata.name.as_deref().unwrap_or_default())
     }
 
     /// Calls `f` with each database and the path of its spec.
@@ -200,6 +250,15 @@ impl<'a> Database<'a> {
     /// Path of the template.
     pub(crate) fn path(&self) -> Path<'_> {
         DATABASES.item(self.index, &self.template.name)
+    }
+
+    /// Path of the name of a table group. In the short form, that of the database.
+    pub(crate) fn group_path(&self, group: &TableGroupSource<'_>) -> FieldPath {
+        let template = FieldPath::from(&self.path());
+        match group.index {
+            Some(index) => template.fields("spec.tableGroups").item(index, group.name).field("name"),
+            None => template.field("name"),
+        }
     }
 
     /// Path of a pool. Allocates, so rules should call this only for findings and for unknown values.

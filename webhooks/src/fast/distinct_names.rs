@@ -8,7 +8,13 @@ use crate::engine::view::View;
 pub(crate) fn has_distinct_names(view: &View<'_>) -> bool {
     let cells = &view.spec().cells.templates;
     let mut databases = view.databases.iter();
+    // The name of a unit precedes that of its cell, and may look like the beginning of another cell.
+    let has_units = || view.databases.iter().any(|database| view.has_units(database));
+    let ends_with_cell = |name: &str| {
+        cells.iter().any(|cell| name.strip_suffix(&cell.name).is_some_and(|rest| rest.ends_with('-')))
+    };
     are_distinct(cells.iter().map(|cell| &*cell.name))
+        && !(has_units() && cells.iter().any(|cell| ends_with_cell(&cell.name)))
         && are_distinct(view.databases.iter().map(|database| &*database.template.name))
         && databases.all(|database| {
             let (name, mut groups) = (&*database.template.name, database.groups.iter());
@@ -25,7 +31,7 @@ pub(crate) fn has_distinct_names(view: &View<'_>) -> bool {
 }
 
 /// Name segments of per-cell objects; a database with one of these names would collide with them.
-const NAMES_BY_CELL: [&str; 2] = ["multiorch", "multigateway"];
+const NAMES_BY_CELL: [&str; 3] = ["multiorch", "multigateway", "etcd"];
 
 /// True if no name occurs twice. Compares all pairs, so it is only for short lists.
 fn are_distinct<'a>(mut names: impl Iterator<Item = &'a str> + Clone) -> bool {
@@ -49,7 +55,9 @@ mod tests {
 
     use super::*;
     use crate::document::path::PathSet;
-    use crate::testing::{edit, edited, small};
+    use crate::engine::testing::found;
+    use crate::knowledge::lookup::Offline;
+    use crate::testing::{cell_etcd, edit, edited, small, with_databases};
 
     /// One or two names that may collide.
     fn some_of<S: Strategy>(
@@ -79,16 +87,30 @@ mod tests {
         )
     }
 
+    #[test]
+    fn a_cell_can_have_the_name_of_a_unit_in_another_cell() {
+        let renamed = [edit("", "/spec/cells/templates/0/name", json!("x-b"))];
+        for (databases, expected) in
+            [("*a a x", &["Duplicate spec.databases.templates[1].name"][..]), ("*x a x", &[])]
+        {
+            assert_eq!(found("C20", &edited(with_databases(databases), &renamed), None, &Offline), expected);
+        }
+    }
+
     proptest! {
         /// If the check succeeds, no names are equal.
         #[test]
         fn the_check_of_names_misses_no_collision(
-            databases in some_of(&["d", "e_f", "d-a", "multiorch", "multigateway", "etcd"], any_database),
-            cell in select(&["a", "a-0-inf-p-pg", "b-0-inf-p-pg-0"][..]),
+            databases in some_of(&["d", "e_f", "d-a", "multiorch", "multigateway", "etcd", "orch"], any_database),
+            cell in select(&["a", "a-0-inf-p-pg", "b-0-inf-p-pg-0", "d-a-0-inf-b", "orch-b-0-80-b"][..]),
+            default in select(&[None, Some("d")][..]),
         ) {
             let edits = [
                 edit("", "/spec/databases/templates", json!(databases)),
                 edit("", "/spec/cells/templates/0/name", json!(cell)),
+                edit("", "/spec/databases/defaultDatabase", json!(default)),
+                edit("", "/spec/networkPolicy", json!({"enabled": true})),
+                cell_etcd(&json!({})),
             ];
             let cluster: MultigresCluster = serde_json::from_value(edited(small(), &edits)).unwrap();
             let (mut names, mut distinct) = (HashSet::new(), true);

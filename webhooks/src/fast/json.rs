@@ -91,6 +91,16 @@ impl<'a> Json<'a> {
         found
     }
 
+    /// The items of a list. None for other values.
+    pub(crate) fn items(self) -> impl Iterator<Item = Self> {
+        let mut rest = if let [Token::Array { .. }, rest @ ..] = self.0 { rest } else { &[] };
+        std::iter::from_fn(move || {
+            let (item, after) = rest.split_at_checked(size(rest)?)?;
+            rest = after;
+            Some(Self(item))
+        })
+    }
+
     /// Deserializes the value.
     ///
     /// # Errors

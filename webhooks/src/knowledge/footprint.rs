@@ -11,8 +11,11 @@ use std::sync::Arc;
 
 use multigres_crds::address::{self, Endpoint};
 use multigres_crds::kind::ChildKind;
-use multigres_crds::resolve::{self, configured_backup_location, each_object, section_is_managed};
-use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster};
+use multigres_crds::names;
+use multigres_crds::resolve::{
+    self, configured_backup_location, each_object, key_ranges, section_is_managed, table_groups,
+};
+use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, S3Backup};
 
 use crate::lazy::Lazy;
 
@@ -23,9 +26,9 @@ pub struct Footprint {
     pub namespace: Arc<str>,
     /// Name of the cluster.
     pub name: Arc<str>,
-    /// The global topology, followed by those of individual cells.
+    /// The global topology, followed by those of individual cells. The roots of units are below them.
     pub topologies: Vec<UsedTopology>,
-    /// The places in buckets where its databases store their backups.
+    /// The places in buckets where its databases and their shards store their backups.
     pub buckets: Vec<UsedBucket>,
     age: Age,
 }
@@ -44,7 +47,7 @@ pub struct UsedTopology {
     pub cell: Option<usize>,
 }
 
-/// A place in a bucket where a database stores its backups.
+/// A place in a bucket where a database, or one of its shards, stores its backups.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UsedBucket {
     /// Index of the database.
@@ -133,13 +136,29 @@ fn buckets(cluster: &MultigresCluster) -> Vec<UsedBucket> {
         let status = cluster.status.as_ref().and_then(|status| status.databases.get(database));
         status.and_then(|status| status.backup.as_ref()).is_some_and(|backup| backup.count > 0)
     };
-    let bucket = |(database, template): (usize, &DatabaseTemplate)| {
-        let s3 = configured_backup_location(spec, &template.spec)?.s3.as_ref()?;
-        let place = HashedKey::of((&s3.endpoint, &s3.bucket, s3.prefix(name, &template.name)));
-        Some(UsedBucket { database, has_backups: has_backups(&template.name), place })
-    };
-    let templates = spec.databases.iter().flat_map(|databases| &databases.templates);
-    templates.enumerate().filter_map(bucket).collect()
+    let mut buckets = Vec::new();
+    for (database, template) in spec.databases.iter().flat_map(|databases| &databases.templates).enumerate() {
+        let location = configured_backup_location(spec, &template.spec);
+        let Some(s3) = location.and_then(|location| location.s3.as_ref()) else { continue };
+        let has_backups = has_backups(&template.name);
+        let places = prefixes(s3, name, template).into_iter();
+        let places = places.map(|prefix| HashedKey::of((&s3.endpoint, &s3.bucket, prefix)));
+        buckets.extend(places.map(|place| UsedBucket { database, has_backups, place }));
+    }
+    buckets
+}
+
+/// The prefix of a database, and those of its shards that have their own.
+fn prefixes(s3: &S3Backup, cluster: &str, database: &DatabaseTemplate) -> Vec<String> {
+    let mut prefixes = vec![s3.prefix(cluster, &database.name)];
+    for group in table_groups(&database.spec) {
+        for range in key_ranges(group.shards) {
+            let shard =
+                names::Shard { cluster, database: &database.name, table_group: group.name, shard: &range };
+            prefixes.extend((!shard.is_default()).then(|| s3.shard_prefix(&shard)));
+        }
+    }
+    prefixes
 }
 
 impl UsedTopology {

@@ -107,13 +107,19 @@ pub trait Lookup: Send + Sync + 'static {
         Known::NotYet
     }
 
+    /// The existing children of a cluster, both managed and standalone.
+    fn children(&self, namespace: &str, cluster: &str) -> Known<Children> {
+        let _ = (namespace, cluster);
+        Known::NotYet
+    }
+
     /// True if the namespace has children with the name of this cluster that it does not control.
     fn has_others_children(&self, namespace: &str, cluster: &str) -> Known<bool> {
         let _ = (namespace, cluster);
         Known::NotYet
     }
 
-    /// The existing cells of a cluster, both managed and standalone.
+    /// The existing cells of a cluster's own topology root, both managed and standalone.
     fn cells(&self, namespace: &str, cluster: &str) -> Known<BTreeSet<String>> {
         let _ = (namespace, cluster);
         Known::NotYet
@@ -131,7 +137,7 @@ pub trait Lookup: Send + Sync + 'static {
         Known::NotYet
     }
 
-    /// True if a cluster has a topology server, managed or standalone.
+    /// True if a cluster has a global topology server, managed or standalone.
     fn has_topo_server(&self, namespace: &str, cluster: &str) -> Known<bool> {
         let _ = (namespace, cluster);
         Known::NotYet

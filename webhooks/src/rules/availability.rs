@@ -1,6 +1,5 @@
-//! Warnings about databases that are not served, or that a single failure interrupts.
+//! Warnings about databases that get no primary, or that a single failure interrupts.
 
-use multigres_crds::defaults;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{MAX_WAL_SENDERS, TableGroupSource, section_is_managed, topology_is_managed};
 use multigres_crds::v1alpha1::{MultigresClusterSpec, PoolType};
@@ -9,27 +8,8 @@ use crate::document::path::Path;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::Database;
-use crate::report::and_more;
 use crate::report::quote;
-use crate::rules::text::{count, table_group};
-
-rule!(
-    /// Multigres serves only one shard of one table group so far.
-    W05 = cluster: unserved_shards
-);
-
-fn unserved_shards(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let is_unserved = |group: &&TableGroupSource<'_>| group.name != defaults::TABLE_GROUP || group.shards > 1;
-    for Database { template, groups, .. } in &cx.new.databases {
-        let mut unserved = groups.iter().filter(is_unserved);
-        let Some(first) = unserved.next() else { continue };
-        let (shards, more) = (count(first.shards, "shard"), and_more(unserved.count()));
-        report.warn(format!(
-            "Multigres serves only one shard of table group \"default\": pods stay unready in {} ({shards}){more}",
-            table_group(&template.name, first.name)
-        ));
-    }
-}
+use crate::rules::text::table_group;
 
 rule!(
     /// Databases get their first primary from an orchestrator.
@@ -131,6 +111,12 @@ fn single_etcd(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     if topology_is_managed(spec) && replicas == Some(1) {
         report.warn("etcd has 1 replica: while it is down, no failover is possible");
     }
+    for etcd in cx.new.cell_etcds().filter(|etcd| etcd.replicas == 1) {
+        let cell = quote(&etcd.cell.name);
+        report.warn(format!(
+            "etcd of cell {cell} has 1 replica: while it is down, the cell's instances cannot be found"
+        ));
+    }
 }
 
 rule!(
@@ -149,41 +135,12 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::engine::testing::{create, update};
-    use crate::testing::{FULL, edit};
+    use crate::testing::{FULL, cell_etcd, edit};
 
     const GLOBAL: &str = "/spec/globalTopoServer";
 
     #[test]
-    fn unsuitable_numbers_of_shards_and_instances_cause_warnings() {
-        let group = |name: &str| json!({"name": name, "partitioning": {"shards": 1}, "shardTemplate": {}});
-        create(
-            "W05",
-            &[
-                (vec![], &[]),
-                (
-                    vec![edit(FULL, "/spec/tableGroups/0/name", json!("orders"))],
-                    &[
-                        "Multigres serves only one shard of table group \"default\": pods stay unready in \"full/orders\" (1 shard)",
-                    ],
-                ),
-                (
-                    vec![edit(FULL, "/spec/tableGroups/0/partitioning/shards", json!(2))],
-                    &[
-                        "Multigres serves only one shard of table group \"default\": pods stay unready in \"full/default\" (2 shards)",
-                    ],
-                ),
-                (
-                    vec![
-                        edit(FULL, "/spec/tableGroups/0/name", json!("orders")),
-                        edit(FULL, "/spec/tableGroups/-", group("items")),
-                        edit(FULL, "/spec/tableGroups/-", group("default")),
-                    ],
-                    &[
-                        "Multigres serves only one shard of table group \"default\": pods stay unready in \"full/orders\" (1 shard) and 1 more",
-                    ],
-                ),
-            ],
-        );
+    fn unsuitable_numbers_of_instances_cause_warnings() {
         let few: &[&str] =
             &["writes stop while one instance is down: only 2 can become primary in \"full/default\""];
         let replicas =
@@ -248,7 +205,13 @@ mod tests {
         create(
             "W08",
             &[
-                (vec![replicas(3)], &[]),
+                (vec![replicas(3), cell_etcd(&json!({}))], &[]),
+                (
+                    vec![cell_etcd(&json!({"replicas": 1}))],
+                    &[
+                        "etcd of cell \"a\" has 1 replica: while it is down, the cell's instances cannot be found",
+                    ],
+                ),
                 (vec![replicas(1)], &["etcd has 1 replica: while it is down, no failover is possible"]),
                 (vec![replicas(1), edit(GLOBAL, "/external", json!({"address": "e:1"}))], &[]),
             ],

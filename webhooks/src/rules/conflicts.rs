@@ -86,23 +86,27 @@ rule!(
     C30 = cluster: own_backups
 );
 
-/// A place is in use once the other cluster has stored its first backup there.
 fn own_backups(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let own = &cx.new.footprint().buckets;
     if own.is_empty() {
         return;
     }
     for other in neighbors(cx) {
-        for bucket in own {
-            let is_taken = |theirs: &UsedBucket| theirs.has_backups && theirs.is_same_place(bucket);
-            if other.footprint.buckets.iter().any(is_taken) {
-                refuse_bucket(&cx.new, bucket.database, &other, report);
+        for places in own.chunk_by(|one, next| one.database == next.database) {
+            let is_shared = |theirs: &&UsedBucket| places.iter().any(|place| theirs.is_same_place(place));
+            if let Some(theirs) = other.footprint.buckets.iter().find(is_shared) {
+                refuse_bucket(&cx.new, places[0].database, (&other, theirs), report);
             }
         }
     }
 }
 
-fn refuse_bucket(view: &View<'_>, database: usize, other: &Neighbor, report: &mut Reporter<'_>) {
+fn refuse_bucket(
+    view: &View<'_>,
+    database: usize,
+    (other, theirs): (&Neighbor, &UsedBucket),
+    report: &mut Reporter<'_>,
+) {
     let Some(database) = view.databases.get(database) else { return };
     let DatabaseTemplate { name, spec } = database.template;
     let Some(s3) = &backup_location(view.spec(), spec).s3 else { return };
@@ -112,8 +116,9 @@ fn refuse_bucket(view: &View<'_>, database: usize, other: &Neighbor, report: &mu
         .key_prefix
         .as_ref()
         .map_or_else(|| namespace.to_string(), |prefix| format!("{prefix}/{namespace}"));
+    let holds = if theirs.has_backups { "already holds" } else { "is already meant for" };
     let message = format!(
-        "{place} already holds the backups of {}, and each would restore and delete the other's; set another keyPrefix, \
+        "{place} {holds} the backups of {}, and each would restore and delete the other's; set another keyPrefix, \
          for example {}",
         named(other),
         quote(&free)
@@ -250,6 +255,8 @@ mod tests {
             (of_cell("e:1", "/m/a"), same(), cell_root),
             (same(), of_cell("e.ns:1", "/m"), global_root),
             (of_cell("e:1", "/m"), of_cell("e.ns:1", "/m"), cell_root),
+            // The root of a unit.
+            (global("e:1", "/m/_uabcdefgh"), same(), global_root),
             // First, each cluster has its own etcd. Then one uses that of the other.
             (vec![], vec![], &[]),
             (global("d-etcd-0.d-etcd-peer.other.svc:2379", "/m/global/c"), vec![], global_root),
@@ -276,6 +283,10 @@ mod tests {
         let restored = json!({"cluster": "d", "repository": s3("a")});
         let restored = [shared("b"), vec![edit(SHORT, "/spec/restoreFrom", restored)]].concat();
         let of_all: &[&str] = &["Duplicate spec.backup.s3"];
+        let groups = json!([{"name": "x", "partitioning": {"shards": 2}, "shardTemplate": {"pools": []}}]);
+        let with_groups =
+            |edits: Vec<Edit>| [edits, vec![edit(SHORT, "/spec/tableGroups", groups.clone())]].concat();
+        let spelled = [shared("a/c/short/shards"), vec![edit(SHORT, "/name", json!("0-80"))]].concat();
         let of_one: &[&str] = &["Duplicate spec.databases.templates[0].spec.backup.s3"];
         for (name, ours, theirs, expected) in [
             ("c", shared("a"), kept(), of_all),
@@ -285,7 +296,11 @@ mod tests {
             ("c", restored, kept(), &[]),
             ("d", shared("a"), kept(), &[]),
             // There is no backup yet.
-            ("c", shared("a"), shared("a"), &[]),
+            ("c", shared("a"), shared("a"), of_all),
+            // A database is reported once, whatever its shards.
+            ("c", with_groups(shared("a")), with_groups(shared("a")), of_all),
+            // The names of a cluster and its database spell the prefix of a shard.
+            ("x", spelled, with_groups(shared("a")), of_all),
             (
                 "c",
                 [shared("a"), vec![edit("/spec/databases", "/managed", json!(false))]].concat(),

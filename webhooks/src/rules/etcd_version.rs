@@ -8,7 +8,7 @@ use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
-use crate::engine::view::View;
+use crate::engine::view::{CELLS, View, etcd_path};
 use crate::report::{Reason, quote};
 use crate::rules::images::Reference;
 
@@ -20,8 +20,20 @@ rule!(
 fn next_version(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     const PATH: Path<'_> = Path::new("spec.globalTopoServer.managedSpec.image");
     let Some(old) = cx.old.as_ref().filter(|old| old.knows(&PATH)) else { return };
-    if [&cx.new, old].into_iter().all(|view| topology_is_managed(view.spec())) {
-        compare(&PATH, (image(old), image(&cx.new)), is_ready(old), report);
+    let has_global = [&cx.new, old].into_iter().all(|view| topology_is_managed(view.spec()));
+    let global = has_global.then(|| (image(old), image(&cx.new)));
+    if let Some(images) = global {
+        compare(&PATH, images, is_ready(old), report);
+    }
+    for new in cx.new.cell_etcds() {
+        let before = old.cell_etcd(&new.cell.name).filter(|before| old.knows(etcd_path(before, "image")));
+        // A change that the cell inherits is reported once.
+        if let Some(images) =
+            before.map(|before| (before.image, new.image)).filter(|images| global != Some(*images))
+        {
+            let cell = CELLS.item(new.index, &new.cell.name);
+            compare(&cell.field("spec.topoServer.managedSpec.image"), images, is_ready(old), report);
+        }
     }
 }
 
@@ -75,7 +87,7 @@ mod tests {
 
     use crate::engine::testing::{found, update};
     use crate::knowledge::lookup::Offline;
-    use crate::testing::{Edit, edit, edited, small};
+    use crate::testing::{Edit, cell_etcd, edit, edited, small};
 
     fn etcd(tag: &str) -> Vec<Edit> {
         let image = format!("quay.io/coreos/etcd:{tag}");
@@ -85,6 +97,9 @@ mod tests {
     #[test]
     fn etcd_changes_to_the_next_minor_version_only() {
         let refused: &[&str] = &["Forbidden spec.globalTopoServer.managedSpec.image"];
+        let of_cell = |tag: &str| vec![cell_etcd(&json!({"image": format!("quay.io/coreos/etcd:{tag}")}))];
+        let of_cell_refused: &[&str] =
+            &["Forbidden spec.cells.templates[0].spec.topoServer.managedSpec.image"];
         let external = || vec![edit("/spec/globalTopoServer", "/external", json!({"address": "e:1"}))];
         update(
             "U15",
@@ -94,6 +109,10 @@ mod tests {
                 (etcd("v3.4.30"), etcd("v3.6.0"), refused),
                 (etcd("v3.6.0"), etcd("v3.5.17"), refused),
                 (etcd("v3.6.0"), etcd("latest"), &[]),
+                (of_cell("v3.5.17"), of_cell("v3.6.0"), &[]),
+                (of_cell("v3.6.0"), of_cell("v3.5.17"), of_cell_refused),
+                (of_cell("v3.4.30"), vec![cell_etcd(&json!({}))], of_cell_refused),
+                (vec![cell_etcd(&json!({}))], etcd("v3.5.17"), refused),
                 // The default image is 3.6.
                 (vec![], etcd("v3.5.17"), refused),
                 (etcd("v3.6.0"), [etcd("v3.5.17"), external()].concat(), &[]),

@@ -124,11 +124,17 @@ fn other_major(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 fn old_etcd(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let spec = cx.new.spec();
     let etcd = spec.global_topo_server.managed_spec.as_ref().filter(|_| topology_is_managed(spec));
-    let Some(image) = etcd.and_then(|etcd| etcd.image.as_ref()) else { return };
-    let reference = Reference::split(image);
-    if reference.etcd_version().is_some_and(lacks_livez) && reference.is_legal() {
-        let image = quote(&shorten(image, MAX_IMAGE));
-        report.warn(format!("image {image} lacks /livez: etcd is restarted forever; use 3.5.11 or later"));
+    let mut images: Vec<&str> = cx.new.cell_etcds().map(|etcd| etcd.image).collect();
+    images.extend(etcd.and_then(|etcd| etcd.image.as_deref()));
+    images.sort_unstable();
+    images.dedup();
+    for image in images {
+        let reference = Reference::split(image);
+        if reference.etcd_version().is_some_and(lacks_livez) && reference.is_legal() {
+            let image = quote(&shorten(image, MAX_IMAGE));
+            report
+                .warn(format!("image {image} lacks /livez: etcd is restarted forever; use 3.5.11 or later"));
+        }
     }
 }
 

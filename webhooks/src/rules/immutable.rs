@@ -1,13 +1,13 @@
 //! Rules for fields that an update cannot change.
 
 use multigres_crds::defaults;
-use multigres_crds::resolve::{internal_tls, topology_is_managed};
+use multigres_crds::resolve::{cell_etcds, internal_tls, topology_is_managed};
 use multigres_crds::v1alpha1::MultigresClusterSpec;
 
-use crate::document::path::Path;
+use crate::document::path::{FieldPath, Path};
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
-use crate::engine::view::View;
+use crate::engine::view::{View, etcd_path};
 use crate::report::{Reason, quote};
 
 rule!(
@@ -43,12 +43,25 @@ fn etcd_members_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let members = |spec: &MultigresClusterSpec| {
         written(spec).or_else(|| topology_is_managed(spec).then_some(defaults::ETCD_REPLICAS))
     };
-    let Some((new, before)) = members(cx.new.spec()).zip(members(old.spec())) else { return };
-    if new != before && old.knows(&PATH) {
+    let mut check = |path: FieldPath, new: i32, before: i32| {
         let message = format!(
             "cannot be changed from {before} to {new}: changing etcd's membership is not implemented; set it back to {before}"
         );
-        report.error(&PATH, Reason::Invalid, new, message);
+        report.error(path, Reason::Invalid, new, message);
+    };
+    if let Some((new, before)) = members(cx.new.spec()).zip(members(old.spec()))
+        && new != before
+        && old.knows(&PATH)
+    {
+        check(FieldPath::from(&PATH), new, before);
+    }
+    for new in cell_etcds(cx.new.spec()) {
+        let before = cell_etcds(old.spec()).find(|before| before.cell.name == new.cell.name);
+        if let Some(before) = before.filter(|before| before.replicas != new.replicas)
+            && old.knows(etcd_path(&before, "replicas"))
+        {
+            check(etcd_path(&new, "replicas"), new.replicas, before.replicas);
+        }
     }
 }
 
@@ -105,7 +118,7 @@ mod tests {
     use serde_json::json;
 
     use crate::engine::testing::update;
-    use crate::testing::{FULL, SHORT, edit, volume};
+    use crate::testing::{FULL, SHORT, cell_etcd, edit, volume};
 
     const GLOBAL: &str = "/spec/globalTopoServer";
 
@@ -138,6 +151,13 @@ mod tests {
             "U03",
             &[
                 (vec![], replicas(3), &[]),
+                (vec![], vec![cell_etcd(&json!({"replicas": 5}))], &[]),
+                (vec![cell_etcd(&json!({}))], vec![cell_etcd(&json!({"replicas": 3}))], &[]),
+                (
+                    vec![cell_etcd(&json!({"replicas": 5}))],
+                    vec![cell_etcd(&json!({}))],
+                    &["Invalid spec.cells.templates[0].spec.topoServer.managedSpec.replicas"],
+                ),
                 (vec![], replicas(5), changed),
                 (replicas(5), vec![edit(GLOBAL, "/managedSpec", json!(null))], changed),
                 (replicas(5), vec![edit(GLOBAL, "/managedSpec", json!(null)), external()], &[]),

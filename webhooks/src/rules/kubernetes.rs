@@ -50,6 +50,7 @@ rule!(
 
 fn of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     annotations::of_pods(&cx.new, report);
+    annotations::of_units(&cx.new, report);
     nodes::of_cluster(cx, report);
     apart::of_cluster(cx, report);
     sizes::of_cluster(cx, report);
@@ -187,12 +188,27 @@ mod tests {
             vec![edit("/spec/cells/templates/0", "/spec", gateway)]
         };
         let refused = |key: &str| format!("Invalid {GATEWAY}.service.annotations[{key}]");
+        let of_unit = |service: Value| {
+            vec![edit("/spec/databases/templates/1", "/spec/gateway", json!({ "service": service }))]
+        };
+        let in_unit =
+            |field: &str| format!("Invalid spec.databases.templates[1].spec.gateway.service.{field}");
         let hints = "service.kubernetes.io/topology-aware-hints";
         create(
             "C23",
             &[
                 (service(json!({"annotations": {RANGES: "10.0.0.0/8, 1.2.3.4/32"}})), &[]),
                 (service(json!({"annotations": {RANGES: "nope"}})), &[&refused(RANGES)]),
+                (of_unit(json!({"type": "LoadBalancer", "annotations": {RANGES: "10.0.0.0/8"}})), &[]),
+                // The Service of a unit is a ClusterIP by default.
+                (
+                    of_unit(json!({"annotations": {RANGES: "10.0.0.0/8"}})),
+                    &[&in_unit(&format!("annotations[{RANGES}]"))],
+                ),
+                (
+                    of_unit(json!({"loadBalancerSourceRanges": ["nope"]})),
+                    &[&in_unit("loadBalancerSourceRanges[0]")],
+                ),
                 (
                     service(json!({"type": "ClusterIP", "annotations": {RANGES: "10.0.0.0/8"}})),
                     &[&refused(RANGES)],
@@ -205,6 +221,21 @@ mod tests {
                 ),
             ],
         );
+    }
+
+    #[test]
+    fn several_shards_cannot_have_one_address() {
+        let key = "external-dns.alpha.kubernetes.io/hostname";
+        let with = |shards: i32| {
+            let database = "/spec/databases/templates/1/spec";
+            vec![
+                edit("/spec/databases", "/defaultDatabase", json!("short")),
+                edit(database, "/gateway", json!({"service": {"annotations": {key: "db.example.com"}}})),
+                edit(database, "/tableGroups/0/partitioning/shards", json!(shards)),
+            ]
+        };
+        let refused = format!("Invalid spec.databases.templates[1].spec.gateway.service.annotations[{key}]");
+        create("C23", &[(with(1), &[]), (with(2), &[&refused])]);
     }
 
     #[test]

@@ -2,9 +2,10 @@
 
 use std::collections::HashSet;
 
+use multigres_crds::defaults::{ALL_KEYS, TABLE_GROUP};
 use multigres_crds::names;
-use multigres_crds::resolve::each_object;
-use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, DatabaseRole, DatabaseTemplate, condition};
+use multigres_crds::resolve::{each_object, units};
+use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, DatabaseRole, DatabaseTemplate, Unit, condition};
 
 use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
@@ -81,10 +82,13 @@ fn secrets_of_superusers(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     cx.new.each_database(|path, database| {
         let DatabaseTemplate { name, spec } = database.template;
         let Some(secret) = &spec.password_secret_ref else { return };
-        let mut roles = spec.roles.iter();
-        if secret.name == names::connection(cluster, name)
-            || roles.any(|role| secret.name == names::role_connection(cluster, name, &role.name))
-        {
+        let is_of = |shard: names::Shard<'_>| {
+            secret.name == shard.connection()
+                || spec.roles.iter().any(|role| secret.name == shard.role_connection(&role.name))
+        };
+        let default = names::Shard { cluster, database: name, table_group: TABLE_GROUP, shard: ALL_KEYS };
+        let is_of_unit = |unit: &Unit| unit.database == *name && is_of(unit.names(cluster));
+        if is_of(default) || units(cx.new.spec()).iter().any(|source| is_of_unit(&source.unit)) {
             let path = path.field("spec.passwordSecretRef.name");
             report.error(&path, Reason::Invalid, &secret.name, own_secret(&secret.name));
         }
@@ -238,6 +242,38 @@ mod tests {
                 (superuser("c-short-app-connection"), wrong),
             ],
         );
+    }
+
+    #[test]
+    fn no_password_comes_from_the_connection_secret_of_a_shard() {
+        let sharded = |pointer: &str, secret: &str| {
+            vec![
+                edit("/spec/databases", "/defaultDatabase", json!("short")),
+                edit(FULL, "/spec/tableGroups/0/partitioning/shards", json!(2)),
+                edit(FULL, "/spec/roles", json!([{"name": "app", "access": "owner"}])),
+                edit(FULL, pointer, json!({"name": secret, "key": "password"})),
+            ]
+        };
+        let shard = multigres_crds::names::Shard {
+            cluster: "c",
+            database: "full",
+            table_group: "default",
+            shard: "80-inf",
+        };
+        for (pointer, field) in [
+            ("/spec/passwordSecretRef", "passwordSecretRef"),
+            ("/spec/roles/0/passwordSecretRef", "roles[0].passwordSecretRef"),
+        ] {
+            let wrong = format!("Invalid spec.databases.templates[1].spec.{field}.name");
+            create(
+                "L02",
+                &[
+                    (sharded(pointer, "own-connection"), &[]),
+                    (sharded(pointer, &shard.connection()), &[&wrong]),
+                    (sharded(pointer, &shard.role_connection("app")), &[&wrong]),
+                ],
+            );
+        }
     }
 
     #[test]

@@ -4,13 +4,20 @@ use std::collections::BTreeMap;
 
 use multigres_crds::kind::ChildKind;
 use multigres_crds::range::{ANNOTATION, Range};
-use multigres_crds::resolve::section_is_managed;
+use multigres_crds::resolve::{self, section_is_managed};
 use multigres_crds::v1alpha1::{GatewayService, ServiceType};
 
-use crate::document::path::FieldPath;
+use crate::document::path::{FieldPath, Path};
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::report::quote;
+
+/// The beginnings of the warnings.
+const PROBLEMS: [&str; 3] = [
+    "LoadBalancer without tls or loadBalancerSourceRanges: open to everybody in",
+    "loadBalancerSourceRanges admits everybody, and tls is not set: open to everybody in",
+    "loadBalancerSourceRanges is ignored: it limits a LoadBalancer, not the NodePort in",
+];
 
 rule!(
     /// A load balancer without TLS and source ranges accepts connections from anyone, and sends passwords and data
@@ -22,39 +29,46 @@ fn open_gateways(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     if !section_is_managed(cx.new.spec(), ChildKind::MultiCell) {
         return;
     }
-    // The names of the cells, each with the field of its ranges if it has one.
-    let (mut open, mut admitting, mut unlimited) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-    cx.new.each_cell(|path, cell| {
-        if !cx.new.knows(&path.field("spec.multiGateway")) {
-            return;
-        }
-        let gateway = cell.spec.multi_gateway.as_ref();
-        let service = gateway.and_then(|gateway| gateway.service.as_ref());
-        let ranges = service.map(source_ranges).unwrap_or_default();
-        let encrypted = gateway.is_some_and(|gateway| gateway.tls.is_some());
-        let cells = match service.and_then(|service| service.type_).unwrap_or_default() {
-            ServiceType::NodePort if !ranges.is_empty() => &mut unlimited,
-            ServiceType::LoadBalancer if !encrypted && ranges.is_empty() => &mut open,
+    // For each problem, the cells and databases that have it, each with the field of its ranges if it has one.
+    let mut found: [BTreeMap<String, Option<FieldPath>>; 3] = Default::default();
+    let mut check = |name: &dyn Fn() -> String,
+                     path: &Path<'_>,
+                     service: &GatewayService,
+                     encrypted: bool| {
+        let ranges = source_ranges(service);
+        let problem = match service.type_.unwrap_or_default() {
+            ServiceType::LoadBalancer if !encrypted && ranges.is_empty() => 0,
             ServiceType::LoadBalancer if !encrypted && ranges.iter().any(|range| admits_everybody(range)) => {
-                &mut admitting
+                1
             }
+            ServiceType::NodePort if !ranges.is_empty() => 2,
             _ => return,
         };
-        let has_field = service.is_some_and(|service| !service.load_balancer_source_ranges.is_empty());
-        let field = path.field("spec.multiGateway.service.loadBalancerSourceRanges");
-        cells.insert(cell.name.as_str(), has_field.then(|| FieldPath::from(&field)));
-    });
-    for (cells, problem) in [
-        (open, "LoadBalancer without tls or loadBalancerSourceRanges: open to everybody in"),
-        (admitting, "loadBalancerSourceRanges admits everybody, and tls is not set: open to everybody in"),
-        (unlimited, "loadBalancerSourceRanges is ignored: it limits a LoadBalancer, not the NodePort in"),
-    ] {
-        if cells.is_empty() {
-            continue;
+        let has_field = !service.load_balancer_source_ranges.is_empty();
+        let field = path.field("service.loadBalancerSourceRanges");
+        found[problem].insert(name(), has_field.then(|| FieldPath::from(&field)));
+    };
+    cx.new.each_cell(|path, cell| {
+        let path = path.field("spec.multiGateway");
+        if !cx.new.knows(&path) {
+            return;
         }
-        let names: Vec<String> = cells.keys().copied().map(quote).collect();
-        let message = format!("{problem} {}", names.join(", "));
-        match cells.values().flatten().next() {
+        let (gateway, default) = (cell.spec.multi_gateway.as_ref(), GatewayService::default());
+        let service = gateway.and_then(|gateway| gateway.service.as_ref()).unwrap_or(&default);
+        let encrypted = gateway.is_some_and(|gateway| gateway.tls.is_some());
+        check(&|| quote(&cell.name), &path, service, encrypted);
+        cx.new.each_database(|path, database| {
+            let (spec, path) = (&database.template.spec, path.field("spec.gateway"));
+            if spec.gateway.is_some() && cx.new.has_units(database) && cx.new.knows(&path) {
+                let service = resolve::gateway(cx.new.spec(), Some(cell), Some(spec)).service;
+                check(&|| format!("database {}", quote(&database.template.name)), &path, &service, encrypted);
+            }
+        });
+    });
+    for (places, problem) in found.iter().zip(PROBLEMS).filter(|(places, _)| !places.is_empty()) {
+        let message =
+            format!("{problem} {}", places.keys().map(String::as_str).collect::<Vec<_>>().join(", "));
+        match places.values().flatten().next() {
             Some(field) => report.warn_of(field, message),
             None => report.warn(message),
         }
@@ -83,10 +97,36 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::engine::testing::create;
-    use crate::testing::{Edit, edit};
+    use crate::testing::{Edit, FULL, SHORT, edit};
 
     fn gateway(cell: usize, gateway: &Value) -> Edit {
         edit("/spec/cells/templates", &format!("/{cell}/spec"), json!({"multiGateway": gateway}))
+    }
+
+    #[test]
+    fn the_gateways_of_a_database_count_if_it_exposes_them() {
+        let with = |at: &str, cell: Value, service: Value| {
+            let cell = json!({ "service": cell });
+            let default = edit("/spec/databases", "/defaultDatabase", json!("short"));
+            vec![
+                default,
+                gateway(0, &cell),
+                gateway(1, &cell),
+                edit(at, "/spec/gateway", json!({ "service": service })),
+            ]
+        };
+        let (inside, exposed) = (|| json!({"type": "ClusterIP"}), || json!({"type": "LoadBalancer"}));
+        let open =
+            "LoadBalancer without tls or loadBalancerSourceRanges: open to everybody in database \"full\"";
+        create(
+            "W10",
+            &[
+                (with(FULL, inside(), exposed()), &[open]),
+                (with(FULL, inside(), json!({"port": 6432})), &[]),
+                (with(FULL, json!({"loadBalancerSourceRanges": ["10.0.0.0/8"]}), exposed()), &[]),
+                (with(SHORT, inside(), exposed()), &[]),
+            ],
+        );
     }
 
     #[test]

@@ -1,15 +1,18 @@
 //! Rules for databases that are created from a backup.
 
 mod range;
+mod shards;
 #[cfg(test)]
 mod tests;
 
+use std::ptr;
 use std::sync::Arc;
 
 use multigres_crds::names;
 use multigres_crds::resolve::{backup_location, key_ranges, postgres_image, table_groups};
 use multigres_crds::v1alpha1::{
     BackupStatus, DatabaseTemplate, MultigresBackup, MultigresCluster, RestoreFrom, RestoreTarget, S3Backup,
+    ShardBackup,
 };
 
 use self::range::{Unreachable, begin_of, position, unreachable};
@@ -44,9 +47,21 @@ impl Restore<'_> {
         databases.templates.iter().find(|template| template.name == self.source.1)
     }
 
-    /// The backups of the source, according to its cluster's status.
+    /// The backups that all shards of the source have, according to its cluster's status. None if only one of several
+    /// is restored, which may have more.
     fn backups(&self) -> Option<&BackupStatus> {
-        self.cluster.as_ref()?.status.as_ref()?.databases.get(self.source.1)?.backup.as_ref()
+        let is_part = self.from.shard.is_some()
+            && shards::of_source(self).is_some_and(|groups| groups.values().copied().ne([1]));
+        let status = self.cluster.as_ref()?.status.as_ref().filter(|_| !is_part)?;
+        status.databases.get(self.source.1)?.backup.as_ref()
+    }
+
+    /// The parts of a MultigresBackup that are restored, one for each shard.
+    fn parts<'b>(&self, backup: &'b MultigresBackup) -> impl Iterator<Item = &'b ShardBackup> {
+        backup.status.iter().flat_map(|status| &status.shards).filter(move |part| {
+            self.from.shard.as_ref().is_none_or(|shard| *shard == part.shard)
+                && self.database.groups.iter().any(|group| group.name == part.table_group)
+        })
     }
 
     /// Name of the source in messages.
@@ -83,7 +98,7 @@ fn has_data(old: &View<'_>, name: &str) -> bool {
 }
 
 rule!(
-    /// A restore names an existing source, and a time that can be restored.
+    /// A restore names an existing source with the same shards, and a time to which all of them can be restored.
     R01 = { restore: one_moment }, cluster: source_is_there
 );
 
@@ -165,15 +180,18 @@ fn source_is_there(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let namespace = cx.new.cluster.metadata.namespace.as_deref().unwrap_or_default();
     each_restore(cx, |path, restore| {
         let (cluster, database) = restore.source;
+        if !shards::suits_all(path, restore, report) {
+            return;
+        }
         if restore.from.repository.is_none() {
             let missing = missing(cx.lookup, namespace, cluster, database);
-            let is_there = missing.is_empty();
-            for Missing { field, name, message } in missing {
-                report.error(&path.field(field), Reason::NotFound, name, message);
-            }
-            if !is_there {
+            if !missing.is_empty() && !shards::match_retained_volumes(cx, path, restore, report) {
+                for Missing { field, name, message } in missing {
+                    report.error(&path.field(field), Reason::NotFound, name, message);
+                }
                 return;
             }
+            shards::match_the_source(path, restore, report);
         }
         let Some(target) = &restore.from.target else { return };
         for Unreachable { field, value, message } in unreachable(cx, restore, target) {
@@ -248,7 +266,7 @@ fn overlap(one: &(Option<&str>, String), other: &(Option<&str>, String)) -> bool
 }
 
 rule!(
-    /// A backup never replaces a database that has data: it is restored as a new database.
+    /// A backup never replaces a database that has data: it is restored as a new database, with all shards together.
     R03 = cluster: data_is_kept
 );
 
@@ -259,7 +277,10 @@ fn data_is_kept(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let (name, from) = (&database.template.name, &database.template.spec.restore_from);
         let path = path.field("spec.restoreFrom");
         let former = &before.template.spec.restore_from;
-        if from.is_none() || from == former || !old.knows(&path) {
+        if !old.knows(&path) || !shards::stay_together(cx, &path, (database, before), old, report) {
+            return;
+        }
+        if from.is_none() || from == former {
             return;
         }
         // Without a restore to wait for, its instances were created at once.
@@ -285,15 +306,16 @@ rule!(
 fn backup_fits(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     each_restore(cx, |_, restore| {
         let Some(backup) = newest(cx, restore) else { return };
-        let sizes =
-            backup.status.iter().flat_map(|status| &status.shards).filter_map(|shard| shard.size_bytes);
-        let Some(needed) = sizes.max() else { return };
         cx.new.each_volume(&mut |path, volume| {
-            let is_its = volume.database() == Some(restore.database.template.name.as_str())
-                && !volume.is_for_backups();
-            let Some(storage) = volume.claim.resources.requests.storage.as_ref().filter(|_| is_its) else {
-                return;
-            };
+            let group = restore.database.groups.iter().find(|group| {
+                let mut claims = group.pools.iter().filter_map(|pool| pool.fields.data_volume_claim_template);
+                claims.any(|claim| ptr::eq(claim, volume.claim))
+            });
+            let storage =
+                volume.claim.resources.requests.storage.as_ref().filter(|_| !volume.is_for_backups());
+            let Some((group, storage)) = group.zip(storage) else { return };
+            let parts = restore.parts(&backup).filter(|part| part.table_group == group.name);
+            let Some(needed) = parts.filter_map(|part| part.size_bytes).max() else { return };
             if storage.value().is_some_and(|bytes| bytes.0 <= i128::from(needed) * NANOS) {
                 let message = format!(
                     "{} is too small: the data of {} takes {}; use a larger volume",
@@ -320,12 +342,13 @@ fn newest(cx: &ClusterContext<'_>, restore: &Restore<'_>) -> Option<Arc<Multigre
     let end = |backup: &MultigresBackup| {
         let status = backup.status.as_ref().filter(|status| status.is_complete())?;
         let end = status.completion_time.as_ref()?.0;
-        let stops = status.shards.iter().filter_map(|shard| position(shard.stop_lsn.as_deref()?));
+        let stops = restore.parts(backup).filter_map(|shard| position(shard.stop_lsn.as_deref()?));
         let is_before = time.is_none_or(|time| end <= time) && lsn.is_none_or(|lsn| stops.max() <= Some(lsn));
         is_before.then_some(end)
     };
     let is_meant = |backup: &Arc<MultigresBackup>| {
-        target.and_then(|target| target.backup.as_deref()).is_none_or(|id| ids(backup).any(|own| own == id))
+        let id = target.and_then(|target| target.backup.as_ref());
+        id.is_none() || restore.parts(backup).any(|part| part.backup_id.as_ref() == id)
     };
     let known = records(cx, restore)?
         .into_iter()
@@ -344,12 +367,6 @@ fn records(cx: &ClusterContext<'_>, restore: &Restore<'_>) -> Option<Vec<Arc<Mul
         Known::Yes(backups) => Some(backups),
         Known::NotYet => None,
     }
-}
-
-/// The ids of a MultigresBackup's backups, one for each shard.
-fn ids(backup: &MultigresBackup) -> impl Iterator<Item = &str> {
-    let shards = backup.status.iter().flat_map(|status| &status.shards);
-    shards.filter_map(|shard| shard.backup_id.as_deref())
 }
 
 /// Formats a number of bytes with the largest suitable unit.
@@ -404,9 +421,8 @@ fn restores_are_told(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             _ => "the last backup before the target".to_owned(),
         };
         let found = backup.as_ref().and_then(|backup| {
-            let shards = backup.status.iter().flat_map(|status| &status.shards);
-            let bytes = shards.filter_map(|shard| shard.size_bytes).sum();
-            Some(format!("{} ({})", ids(backup).next()?, size(bytes)))
+            let part = restore.parts(backup).next()?;
+            Some(format!("{} ({})", part.backup_id.as_ref()?, size(part.size_bytes.unwrap_or_default())))
         });
         let wal = match target {
             RestoreTarget { time: Some(time), .. } => format!(" and WAL up to {}", time.0),
@@ -416,7 +432,10 @@ fn restores_are_told(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             RestoreTarget { .. } => " and all WAL".to_owned(),
         };
         let name = quote(&restore.database.template.name);
-        let backup = found.unwrap_or(unknown);
+        let backup = match shards::total(restore.database) {
+            ..=1 => found.unwrap_or(unknown),
+            total => format!("a backup of each of {total} shards"),
+        };
         report.warn(format!("{name}: restored from {backup}{wal}; the source is only read"));
         report.warn(format!(
             "{name}: after the restore, its passwords are those of this cluster, not of the source"

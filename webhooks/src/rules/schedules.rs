@@ -176,7 +176,7 @@ fn names_of(cx: &ClusterContext<'_>, is_such: impl Fn(&&Database<'_>) -> bool) -
 
 fn endless_archive(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(shard) = cx.new.spec
-        && shard.database_record.is_some()
+        && shard.leads_database()
         && !bounds_archive(shard.backup.schedules())
     {
         report.warn(endless_warning(&quote(&shard.database)));
@@ -210,7 +210,7 @@ fn ignored_retentions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 
 fn ignored_retention(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(shard) = cx.new.spec
-        && shard.database_record.is_some()
+        && shard.leads_database()
         && !shard.is_backed_up_by_standbys()
         && exceeds_multigres(shard.backup.retention())
     {
@@ -262,7 +262,7 @@ fn short_history_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let ChildSpec::MultiShard(shard) = cx.new.spec else { return };
     let kept = usize::try_from(shard.backup.retention().full()).unwrap_or_default();
     let history = short_history(shard.backup.schedules(), kept);
-    if let Some(history) = history.filter(|_| shard.database_record.is_some()) {
+    if let Some(history) = history.filter(|_| shard.leads_database()) {
         report.warn(short_history_warning(&quote(&shard.database), history, kept));
     }
 }

@@ -2,12 +2,12 @@
 
 use multigres_crds::address::{self, Endpoint};
 use multigres_crds::resolve::{self, internal_tls, topology_is_managed};
-use multigres_crds::v1alpha1::{CellTemplate, TopologyTls};
+use multigres_crds::v1alpha1::{CellTemplate, CellTopoServer, TopologyTls};
 
 use crate::document::path::{FieldPath, Path};
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
-use crate::engine::view::CELLS;
+use crate::engine::view::{CELLS, etcd_path};
 use crate::knowledge::footprint::UsedTopology;
 use crate::report::{Reason, quote};
 
@@ -114,13 +114,53 @@ fn release_advice(cx: &ClusterContext<'_>) -> String {
 }
 
 rule!(
-    /// With TLS between the components, a cell cannot have its own etcd, since each component has one certificate
-    /// for all etcds.
+    /// A cell's etcd is either managed or external. A managed one has an image that no upgrade of the operator changes.
+    C34 = cluster: etcds_of_cells
+);
+
+fn etcds_of_cells(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    cx.new.each_cell(|path, cell| {
+        if let Some(CellTopoServer { managed_spec: Some(_), external: Some(_) }) = &cell.spec.topo_server {
+            let message = "external is set too; keep managedSpec for an etcd that the operator creates, or external for yours";
+            report.error(&path.field("spec.topoServer.managedSpec"), Reason::Forbidden, "", message);
+        }
+    });
+    // The image of a managed global etcd is stored.
+    let global = cx.new.spec().global_topo_server.managed_spec.as_ref();
+    if topology_is_managed(cx.new.spec()) || global.is_some_and(|etcd| etcd.image.is_some()) {
+        return;
+    }
+    for etcd in cx.new.cell_etcds().filter(|etcd| etcd.spec.image.is_none()) {
+        let message = format!(
+            "is missing, and the global etcd has none to inherit; use for example {}",
+            quote(etcd.image)
+        );
+        report.error(etcd_path(&etcd, "image"), Reason::Required, "", message);
+    }
+}
+
+rule!(
+    /// Each component has one certificate for all etcds. So managed and external ones cannot be combined if either uses
+    /// TLS.
     C26 = cluster: one_certificate
 );
 
 fn one_certificate(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let Some(own) = internal_tls(cx.new.cluster) else { return };
+    let own = internal_tls(cx.new.cluster);
+    for etcd in cx.new.cell_etcds() {
+        // Without a client certificate, the components use plain text.
+        let presented =
+            resolve::global_topology(cx.new.cluster).tls.filter(|tls| tls.client_cert_secret_ref.is_some());
+        if presented != own.as_ref().map(TopologyTls::of)
+            && cx.new.knows(&Path::new("spec.tls"))
+            && cx.new.knows(&GLOBAL)
+        {
+            let message = "cannot be used with TLS and an external global etcd: components present the same certificate to \
+                           every etcd; remove it, or use an external etcd for the cell";
+            report.error(etcd_path(&etcd, "image").parent(), Reason::Forbidden, "", message);
+        }
+    }
+    let Some(own) = own else { return };
     // An external etcd has its own certificates. An etcd that the operator created keeps those of the cluster, even
     // after its release.
     if resolve::global_topology(cx.new.cluster).tls != Some(TopologyTls::of(&own)) {
@@ -130,7 +170,7 @@ fn one_certificate(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let topology = cell.spec.topo_server.as_ref().and_then(|topology| topology.external.as_ref());
         if let Some(external) = topology {
             let message = "cannot be used with tls.internal: components present the same certificate to every etcd; remove it, \
-                           so that the cell uses the etcd of the cluster";
+                           so that the cell uses the etcd of the cluster, or use managedSpec";
             let path = path.field("spec.topoServer.external");
             report.error(&path, Reason::Forbidden, &external.address, message);
         }
@@ -178,7 +218,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::engine::testing::create;
-    use crate::testing::{Edit, edit};
+    use crate::testing::{Edit, cell_etcd, edit};
 
     const GLOBAL: &str = "/spec/globalTopoServer";
 
@@ -267,12 +307,25 @@ mod tests {
         };
         let external = |external: Value| edit(GLOBAL, "/external", external);
         let with_tls = |topology: Value| with(with(own(), tls(true)), external(topology));
+        let managed = || cell_etcd(&json!({}));
+        let unreachable: &[&str] = &["Forbidden spec.cells.templates[0].spec.topoServer.managedSpec"];
         let released = "c-etcd-client.ns.svc:2379";
         let refused: &[&str] = &["Forbidden spec.cells.templates[0].spec.topoServer.external"];
         create(
             "C26",
             &[
                 (vec![tls(true)], &[]),
+                (vec![managed(), tls(true)], &[]),
+                (vec![managed(), external(json!({"address": "g:1"}))], &[]),
+                (vec![managed(), external(json!({"address": released})), tls(true)], &[]),
+                (vec![managed(), external(json!({"address": "g:1"})), tls(true)], unreachable),
+                (
+                    vec![
+                        managed(),
+                        external(json!({"address": "g:1", "tls": {"clientCertSecretRef": {"name": "own"}}})),
+                    ],
+                    unreachable,
+                ),
                 (own(), &[]),
                 (with(own(), tls(false)), &[]),
                 (with(own(), tls(true)), refused),
@@ -282,6 +335,27 @@ mod tests {
                     with_tls(json!({"address": released, "tls": {"clientCertSecretRef": {"name": "own"}}})),
                     &[],
                 ),
+            ],
+        );
+    }
+
+    #[test]
+    fn the_etcd_of_a_cell_is_managed_or_external_and_has_a_stored_image() {
+        let (etcd, at) = (|| cell_etcd(&json!({})), "spec.cells.templates[0].spec.topoServer.managedSpec");
+        let global = || edit(GLOBAL, "/external", json!({"address": "e:1"}));
+        let own = edit(
+            "/spec/cells/templates/0/spec/topoServer",
+            "/external",
+            json!({"address": "e:1", "rootPath": "/a"}),
+        );
+        create(
+            "C34",
+            &[
+                (vec![etcd()], &[]),
+                (vec![etcd(), own], &[&format!("Forbidden {at}")]),
+                (vec![etcd(), global()], &[&format!("Required {at}.image")]),
+                (vec![cell_etcd(&json!({"image": "etcd:1"})), global()], &[]),
+                (vec![etcd(), global(), edit(GLOBAL, "/managedSpec", json!({"image": "etcd:1"}))], &[]),
             ],
         );
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use multigres_crds::address::{self, Endpoint};
 use multigres_crds::kind::ChildKind;
+use multigres_crds::names;
 use multigres_crds::resolve::{cell_root, global_endpoints, section_is_managed};
 use multigres_crds::v1alpha1::{CellTemplate, TopologyReference};
 
@@ -85,31 +86,40 @@ fn cells_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let before: HashMap<&str, &CellTemplate> =
         old.spec().cells.templates.iter().map(|cell| (cell.name.as_str(), cell)).collect();
     cx.new.each_cell(|path, cell| {
-        let Some(before) = before.get(cell.name.as_str()).filter(|_| used.contains(cell.name.as_str())) else {
-            return;
-        };
+        let Some(before) = before.get(cell.name.as_str()) else { return };
         let path = path.field("spec.topoServer");
         let known = cx.new.knows(&path) && old.unknown().is_empty();
         if cell.spec.topo_server.is_none() && before.spec.topo_server.is_none() {
             // Both use the global topology, which other rules protect.
             return;
         }
+        // The operator deletes such an etcd, even if `external` names it.
+        let is_deleted = old.cell_etcd(&cell.name).is_some() && cx.new.cell_etcd(&cell.name).is_none();
         let ((new, new_root), (old, old_root)) = (topology(&cx.new, cell), topology(old, before));
-        if known && (new_root != old_root || moves(&old, &new)) {
+        if !known || !(is_deleted || new_root != old_root || moves(&old, &new)) {
+            return;
+        }
+        if used.contains(cell.name.as_str()) {
             let message = "cannot be changed while pools use the cell, because their records are in it; add another cell and move the pools there";
             report.error(&path, Reason::Forbidden, format!("{new:?} {new_root}"), message);
+        } else {
+            let cell = quote(&cell.name);
+            report.warn(format!("set restartedAt before pools use cell {cell}: running gateways still watch its former etcd"));
         }
     });
 }
 
 /// Endpoints and root path of the topology with a cell's records: its own, or its part of the global one.
 fn topology(view: &View<'_>, cell: &CellTemplate) -> (BTreeSet<Endpoint>, String) {
-    let namespace = view.cluster.metadata.namespace.as_deref().unwrap_or_default();
+    let (namespace, cluster) = view.identity();
+    let root = || cell_root(&view.spec().global_topo_server.root_path, &cell.name);
     match cell.spec.topo_server.as_ref().and_then(|topology| topology.external.as_ref()) {
         Some(own) => (address::endpoints(&own.address, namespace), own.root_path.clone()),
-        None => {
-            (global_endpoints(view.cluster), cell_root(&view.spec().global_topo_server.root_path, &cell.name))
+        None if view.cell_etcd(&cell.name).is_some() => {
+            let address = address::of_etcd(&names::Etcd::of(cluster, Some(&cell.name)), namespace);
+            (address::endpoints(&address, namespace), root())
         }
+        None => (global_endpoints(view.cluster), root()),
     }
 }
 
@@ -158,6 +168,9 @@ mod tests {
         let external =
             |address: &str, root: &str| json!({"external": {"address": address, "rootPath": root}});
         let path: &[&str] = &["Forbidden spec.cells.templates[0].spec.topoServer"];
+        let restart: &[&str] =
+            &["set restartedAt before pools use cell \"a\": running gateways still watch its former etcd"];
+        let managed = || json!({"managedSpec": {}});
         let unused = || vec![edit("/spec", "/databases", json!(null))];
         update(
             "U08",
@@ -170,7 +183,13 @@ mod tests {
                 (own(0, external("a:1", "/a")), own(0, external("a.ns:1,b:1", "/a")), &[]),
                 (own(0, external("a:1", "/a")), own(0, external("b:1", "/a")), path),
                 (own(0, external("a:1", "/a")), own(0, external("a:1", "/b")), path),
-                (unused(), own(0, external("a:1", "/a")), &[]),
+                (unused(), own(0, external("a:1", "/a")), restart),
+                (unused(), own(0, managed()), restart),
+                (vec![], own(0, managed()), path),
+                (own(0, managed()), own(0, json!({})), path),
+                (own(0, managed()), own(0, json!({"managedSpec": {"image": "etcd:2"}})), &[]),
+                (own(0, managed()), own(0, external("c-etcd-a-client:2379", "/m/global/a")), path),
+                (own(0, external("c-etcd-a-client:2379", "/m/global/a")), own(0, managed()), &[]),
                 // The order of the cells does not matter.
                 (
                     own(0, external("a:1", "/a")),

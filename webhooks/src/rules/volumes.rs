@@ -19,7 +19,7 @@ use crate::document::path::{FieldPath, Path};
 use crate::engine::child::{ChildSpec, ChildView};
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
-use crate::engine::view::{Database, View};
+use crate::engine::view::{Database, View, etcd_path};
 use crate::knowledge::lookup::{Claim, Known, Lookup};
 use crate::lazy::Lazy;
 use crate::report::{Reason, quote};
@@ -259,7 +259,10 @@ pub(super) struct Volume<'v> {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum VolumeIdentity<'v> {
-    Etcd,
+    Etcd {
+        /// None for the global etcd.
+        cell: Option<&'v str>,
+    },
     Backup {
         database: &'v str,
         /// Table group and shard. None for the volumes of all shards.
@@ -279,8 +282,13 @@ impl<'v> Volume<'v> {
     pub fn database(&self) -> Option<&'v str> {
         match self.identity {
             VolumeIdentity::Pool { database, .. } | VolumeIdentity::Backup { database, .. } => Some(database),
-            VolumeIdentity::Etcd => None,
+            VolumeIdentity::Etcd { .. } => None,
         }
+    }
+
+    /// The cell whose etcd has the volume.
+    pub fn cell(&self) -> Option<&'v str> {
+        if let VolumeIdentity::Etcd { cell } = self.identity { cell } else { None }
     }
 
     /// True for a backup volume.
@@ -301,7 +309,7 @@ impl<'v> Volume<'v> {
     /// Labels of its claims.
     fn labels(&self, cluster: &str) -> StringMap {
         let labels = match self.identity {
-            VolumeIdentity::Etcd => Labels::new(cluster, Component::Etcd),
+            VolumeIdentity::Etcd { cell } => Labels::of_etcd(cluster, cell),
             VolumeIdentity::Backup { database, shard } => {
                 let labels = Labels::new(cluster, Component::MultiPooler).with(labels::DATABASE, database);
                 match shard {
@@ -366,8 +374,16 @@ impl Volumes for View<'_> {
         if manages_topology(self) {
             let etcd = spec.global_topo_server.managed_spec.as_ref();
             let claim = etcd.and_then(|etcd| etcd.data_volume_claim_template.as_ref());
-            let volume = Volume { identity: VolumeIdentity::Etcd, claim: claim.unwrap_or(&ETCD_VOLUME) };
+            let volume = Volume {
+                identity: VolumeIdentity::Etcd { cell: None },
+                claim: claim.unwrap_or(&ETCD_VOLUME),
+            };
             visit(&|| FieldPath::from(&ETCD), volume);
+        }
+        for etcd in self.cell_etcds() {
+            let claim = etcd.spec.data_volume_claim_template.as_ref().unwrap_or(&ETCD_VOLUME);
+            let identity = VolumeIdentity::Etcd { cell: Some(&etcd.cell.name) };
+            visit(&|| etcd_path(&etcd, CLAIM), Volume { identity, claim });
         }
         if !manages_databases(self) {
             return;
@@ -405,7 +421,8 @@ impl Volumes for ChildView<'_> {
         match self.spec {
             ChildSpec::TopoServer(server) => {
                 let claim = &server.data_volume_claim_template;
-                let volume = Volume { identity: VolumeIdentity::Etcd, claim };
+                let volume =
+                    Volume { identity: VolumeIdentity::Etcd { cell: server.cell.as_deref() }, claim };
                 visit(&|| FieldPath::from(&spec.field(CLAIM)), volume);
             }
             ChildSpec::MultiShard(shard) => {

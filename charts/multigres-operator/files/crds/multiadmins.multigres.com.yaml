@@ -56,7 +56,7 @@ spec:
                     type: string
                   rootPath:
                     description: The key prefix of the topology.
-                    maxLength: 200
+                    maxLength: 255
                     minLength: 1
                     type: string
                   tls:

@@ -637,7 +637,7 @@ spec:
                     type: string
                   rootPath:
                     description: The key prefix of the topology.
-                    maxLength: 200
+                    maxLength: 255
                     minLength: 1
                     type: string
                   tls:
@@ -958,6 +958,33 @@ spec:
                 minLength: 1
                 nullable: true
                 type: string
+              unit:
+                description: The only shard that the orchestrators manage. Absent for those of the cluster's own topology root.
+                nullable: true
+                properties:
+                  database:
+                    description: Name of the database.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  shard:
+                    description: Key range of the shard, for example `0-inf` or `80-inf`.
+                    maxLength: 16
+                    minLength: 1
+                    type: string
+                  tableGroup:
+                    description: Name of the table group.
+                    maxLength: 25
+                    minLength: 1
+                    type: string
+                required:
+                - database
+                - shard
+                - tableGroup
+                type: object
+                x-kubernetes-validations:
+                - message: unit cannot be changed
+                  rule: self == oldSelf
             required:
             - cluster
             - globalTopology

@@ -52,7 +52,7 @@ spec:
             description: Desired state of the object.
             properties:
               backup:
-                description: Backups of this shard. Only the shard with the Database record uses the schedules and the drill.
+                description: Backups of this shard. Only the leading shard of a database uses the schedules.
                 properties:
                   drill:
                     description: |-
@@ -241,7 +241,9 @@ spec:
                 - message: database cannot be changed
                   rule: self == oldSelf
               databaseRecord:
-                description: The Database record of the topology, the connection Secrets and the roles. Set only for the shard that writes them.
+                description: |-
+                  The Database record of the topology, the connection Secrets and the roles. Every unit has one. Of the
+                  shards of a database in one topology root, only one has it.
                 nullable: true
                 properties:
                   cells:
@@ -255,6 +257,32 @@ spec:
                     maxLength: 253
                     minLength: 1
                     type: string
+                  lead:
+                    description: |-
+                      The shard that leads the database: it runs the schedules, and generates the passwords of the roles. Absent for
+                      that shard itself.
+                    nullable: true
+                    properties:
+                      database:
+                        description: Name of the database.
+                        maxLength: 63
+                        minLength: 1
+                        type: string
+                      shard:
+                        description: Key range of the shard, for example `0-inf` or `80-inf`.
+                        maxLength: 16
+                        minLength: 1
+                        type: string
+                      tableGroup:
+                        description: Name of the table group.
+                        maxLength: 25
+                        minLength: 1
+                        type: string
+                    required:
+                    - database
+                    - shard
+                    - tableGroup
+                    type: object
                   port:
                     description: Port of the gateway in the connection Secret.
                     format: int32
@@ -320,6 +348,48 @@ spec:
                     x-kubernetes-list-map-keys:
                     - name
                     x-kubernetes-list-type: map
+                  shards:
+                    description: |-
+                      All shards of the database, for the ConfigMap with the shard map. Set only for the leading shard of a database
+                      that has other shards than the one of the table group `default`.
+                    items:
+                      description: The address of a shard for clients.
+                      properties:
+                        host:
+                          description: DNS name of the shard's gateway.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        keyRange:
+                          description: Key range of the shard; see docs/sharding.md.
+                          maxLength: 16
+                          minLength: 1
+                          type: string
+                        port:
+                          description: Port of the shard's gateway.
+                          format: int32
+                          maximum: 65535.0
+                          minimum: 1.0
+                          type: integer
+                        secret:
+                          description: The connection Secret of the superuser.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        tableGroup:
+                          description: Name of the table group.
+                          maxLength: 25
+                          minLength: 1
+                          type: string
+                      required:
+                      - host
+                      - keyRange
+                      - port
+                      - secret
+                      - tableGroup
+                      type: object
+                    maxItems: 1280
+                    type: array
                   tls:
                     description: True if the gateway requires TLS. The connection Secrets then have the `sslmode` `require`.
                     type: boolean
@@ -353,7 +423,7 @@ spec:
                     type: string
                   rootPath:
                     description: The key prefix of the topology.
-                    maxLength: 200
+                    maxLength: 255
                     minLength: 1
                     type: string
                   tls:
@@ -1566,6 +1636,11 @@ spec:
                 x-kubernetes-validations:
                 - message: tableGroup cannot be changed
                   rule: self == oldSelf
+              unit:
+                description: |-
+                  True if the shard has a topology root, gateways and orchestrators of its own. Its poolers then run as the shard
+                  `0-inf` of the table group `default`, the only one that Multigres v0.1.0 serves.
+                type: boolean
             required:
             - backup
             - cluster

@@ -38,6 +38,15 @@ spec:
           spec:
             description: Desired state of the object.
             properties:
+              cell:
+                description: The cell whose topology this etcd stores. Absent for the global topology.
+                maxLength: 63
+                minLength: 1
+                nullable: true
+                type: string
+                x-kubernetes-validations:
+                - message: cell cannot be changed
+                  rule: self == oldSelf
               cluster:
                 description: The cluster that this belongs to.
                 maxLength: 63

@@ -1,10 +1,10 @@
 //! The fields of a `MultiCell` that rules check.
 
-use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec, TopologyReference};
+use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec, TopologyReference, Unit};
 
-use super::{ChildFields, ChildObject, ChildSpec, GLOBAL_TOPOLOGY};
+use super::{ChildFields, ChildObject, ChildSpec, GLOBAL_TOPOLOGY, or_none};
 use crate::document::path::Path;
-use crate::engine::fields::{Field, Visit, VisitPods, container, gateway_service, gateway_tls};
+use crate::engine::fields::{Field, Visit, VisitPods, container, gateway_service, gateway_tls, unit};
 use crate::engine::pods::pods;
 use crate::report::quote;
 
@@ -20,7 +20,11 @@ impl ChildFields for MultiCellSpec {
     }
 
     fn identity(&self) -> Vec<(&'static str, String)> {
-        vec![("cell", quote(&self.cell))]
+        vec![("cell", quote(&self.cell)), ("unit", or_none(self.unit.as_ref()))]
+    }
+
+    fn unit(&self) -> Option<Unit> {
+        self.unit.as_deref().cloned()
     }
 
     fn each_pods<'a>(&'a self, visit: VisitPods<'_, 'a>) {
@@ -30,6 +34,7 @@ impl ChildFields for MultiCellSpec {
     fn each_field<'a>(&'a self, visit: Visit<'_, 'a>) {
         let path = Path::new("spec");
         visit(&path.field("cell"), Field::CellName(&self.cell));
+        unit(&path, self.unit.as_deref(), visit);
         let (path, gateway) = (path.field("multiGateway"), &self.multi_gateway);
         container(&path, Some(&gateway.image), Some(&gateway.resources), visit);
         gateway_service(&path.field("service"), &gateway.service, visit);

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use multigres_crds::v1alpha1::{MultiOrch, MultiOrchSpec, TopologyReference};
+use multigres_crds::v1alpha1::{MultiOrch, MultiOrchSpec, TopologyReference, Unit};
 
-use super::{ChildFields, ChildObject, ChildSpec, GLOBAL_TOPOLOGY};
+use super::{ChildFields, ChildObject, ChildSpec, GLOBAL_TOPOLOGY, or_none};
 use crate::document::path::Path;
-use crate::engine::fields::{Field, Visit, VisitPods, container, placement};
+use crate::engine::fields::{Field, Visit, VisitPods, container, placement, unit};
 use crate::engine::pods::Pods;
 
 impl ChildObject for MultiOrch {
@@ -18,6 +18,14 @@ impl ChildObject for MultiOrch {
 impl ChildFields for MultiOrchSpec {
     fn topologies(&self) -> Vec<(&'static str, &TopologyReference)> {
         vec![(GLOBAL_TOPOLOGY, &self.global_topology)]
+    }
+
+    fn identity(&self) -> Vec<(&'static str, String)> {
+        vec![("unit", or_none(self.unit.as_ref()))]
+    }
+
+    fn unit(&self) -> Option<Unit> {
+        self.unit.as_deref().cloned()
     }
 
     fn used_cells(&self) -> BTreeSet<&str> {
@@ -39,6 +47,7 @@ impl ChildFields for MultiOrchSpec {
     fn each_field<'a>(&'a self, visit: Visit<'_, 'a>) {
         let path = Path::new("spec");
         container(&path, Some(&self.image), Some(&self.resources), visit);
+        unit(&path, self.unit.as_deref(), visit);
         let list = path.field("cells");
         for (index, cell) in self.cells.iter().enumerate() {
             let path = list.item(index, &cell.name);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, ShardPool, TopologyReference, Truth};
+use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, ShardPool, TopologyReference, Truth, Unit};
 
 use super::{ChildFields, ChildObject, ChildSpec, GLOBAL_TOPOLOGY};
 use crate::document::path::Path;
@@ -32,8 +32,13 @@ impl ChildFields for MultiShardSpec {
             ("database", quote(&self.database)),
             ("tableGroup", quote(&self.table_group)),
             ("shard", quote(&self.shard)),
+            ("unit", self.unit.to_string()),
             ("durabilityPolicy", self.durability_policy.as_str().to_owned()),
         ]
+    }
+
+    fn unit(&self) -> Option<Unit> {
+        self.unit.then(|| Unit::of(&self.names()))
     }
 
     fn used_cells(&self) -> BTreeSet<&str> {

@@ -2,9 +2,9 @@
 
 use multigres_crds::v1alpha1::{TopoServer, TopoServerSpec, TopologyReference};
 
-use super::{ChildFields, ChildObject, ChildSpec};
+use super::{ChildFields, ChildObject, ChildSpec, or_none};
 use crate::document::path::Path;
-use crate::engine::fields::{Visit, VisitPods, claim, container};
+use crate::engine::fields::{Field, Visit, VisitPods, claim, container};
 use crate::engine::pods::pods;
 
 impl ChildObject for TopoServer {
@@ -19,7 +19,7 @@ impl ChildFields for TopoServerSpec {
     }
 
     fn identity(&self) -> Vec<(&'static str, String)> {
-        vec![("replicas", self.replicas.to_string())]
+        vec![("cell", or_none(self.cell.as_ref())), ("replicas", self.replicas.to_string())]
     }
 
     fn each_pods<'a>(&'a self, visit: VisitPods<'_, 'a>) {
@@ -28,6 +28,9 @@ impl ChildFields for TopoServerSpec {
 
     fn each_field<'a>(&'a self, visit: Visit<'_, 'a>) {
         let path = Path::new("spec");
+        if let Some(cell) = &self.cell {
+            visit(&path.field("cell"), Field::CellName(cell));
+        }
         container(&path, Some(&self.image), Some(&self.resources), visit);
         claim(&path, Some(&self.data_volume_claim_template), visit);
     }

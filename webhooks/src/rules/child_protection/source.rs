@@ -49,7 +49,7 @@ impl FieldSource<'_> {
     /// The field of the cluster to change instead. None for fields that identify the child.
     pub fn of(&self, path: &[FieldStep<'_>]) -> Option<String> {
         match path {
-            [Field("cluster" | "cell" | "database" | "tableGroup" | "shard"), ..] => None,
+            [Field("cluster" | "cell" | "database" | "tableGroup" | "shard" | "unit"), ..] => None,
             [Field("paused" | "forceRolloutAt" | "persistentVolumeClaimRetentionPolicy"), ..] => {
                 Some(join("spec", path))
             }
@@ -58,6 +58,7 @@ impl FieldSource<'_> {
             [Field("globalTopology"), Field("rootPath")] => Some("spec.globalTopoServer.rootPath".to_owned()),
             [Field("globalTopology"), rest @ ..] => Some(join("spec.globalTopoServer.external", rest)),
             _ => Some(match self.kind {
+                ChildKind::TopoServer if self.has("cell") => self.cell_etcd(path),
                 ChildKind::TopoServer => join("spec.globalTopoServer.managedSpec", path),
                 ChildKind::MultiCell => self.cell(path),
                 ChildKind::MultiShard => self.shard(path),
@@ -69,6 +70,7 @@ impl FieldSource<'_> {
     /// Describes what to change in the cluster in order to remove the child.
     pub fn removal(&self) -> String {
         match (self.template(), self.kind) {
+            (Some(template), ChildKind::TopoServer) => format!("remove {template}.spec.topoServer there"),
             (Some(template), _) => format!("remove {template} there"),
             (None, ChildKind::TopoServer) => release("set spec.globalTopoServer.external"),
             (None, kind) => release(&format!("set spec.{}.managed to false", kind.section())),
@@ -78,7 +80,8 @@ impl FieldSource<'_> {
     /// The item from which the child is derived. None if its section has only one child.
     pub fn template(&self) -> Option<TemplateItem<'_>> {
         match self.kind {
-            ChildKind::MultiCell => Some(self.cell_template()),
+            ChildKind::MultiCell | ChildKind::MultiOrch if self.has("unit") => Some(self.database_template()),
+            ChildKind::MultiCell | ChildKind::TopoServer if self.has("cell") => Some(self.cell_template()),
             ChildKind::MultiShard => Some(self.database_template()),
             _ => None,
         }
@@ -88,12 +91,36 @@ impl FieldSource<'_> {
         let template = format!("{}.spec", self.cell_template());
         match path {
             [Field("topology"), rest @ ..] => join(&(template + ".topoServer.external"), rest),
+            [Field("multiGateway"), rest @ ..] if self.has("unit") => match rest {
+                [Field("replicas" | "resources" | "service"), ..] => {
+                    join(&format!("{}.spec.gateway", self.database_template()), rest)
+                }
+                _ => join(&template, path),
+            },
             _ => join(&template, path),
+        }
+    }
+
+    fn cell_etcd(&self, path: &[FieldStep<'_>]) -> String {
+        let template = format!("{}.spec", self.cell_template());
+        match path {
+            [Field("placement"), ..] => join(&template, path),
+            [Field("image" | "replicas" | "dataVolumeClaimTemplate" | "resources"), ..] => {
+                join(&(template + ".topoServer.managedSpec"), path)
+            }
+            _ => template + ".topoServer.managedSpec",
         }
     }
 
     fn shard(&self, path: &[FieldStep<'_>]) -> String {
         let template = format!("{}.spec", self.database_template());
+        let service = || {
+            if self.has("unit") {
+                format!("{template}.gateway.service")
+            } else {
+                self.gateway_template() + ".spec.multiGateway.service"
+            }
+        };
         match path {
             [Field("password"), Field("secretKeyRef"), rest @ ..] => {
                 join(&(template + ".passwordSecretRef"), rest)
@@ -102,12 +129,9 @@ impl FieldSource<'_> {
             [Field("parameters"), ..] => join(&(template + ".postgresql"), path),
             [Field("pools"), Item(_), Field("pgctldImage")] => self.pgctld_image(&template),
             [Field("pools"), Item(index), rest @ ..] => self.pool(&template, *index, rest),
-            [Field("databaseRecord"), Field("port")] => {
-                self.gateway_template() + ".spec.multiGateway.service.port"
-            }
-            [Field("databaseRecord"), Field("readsPort")] => {
-                self.gateway_template() + ".spec.multiGateway.service.reads"
-            }
+            [Field("databaseRecord"), ..] if !self.has("databaseRecord") => self.pools(&template),
+            [Field("databaseRecord"), Field("port")] => service() + ".port",
+            [Field("databaseRecord"), Field("readsPort")] => service() + ".reads",
             [Field("databaseRecord"), Field("tls")] => self.gateway_template() + ".spec.multiGateway.tls",
             [Field("databaseRecord"), Field("roles"), rest @ ..] => join(&(template + ".roles"), rest),
             [Field("pools" | "databaseRecord"), ..] => self.pools(&template),
@@ -207,7 +231,13 @@ impl FieldSource<'_> {
     fn gateway_template(&self) -> String {
         let (cluster, host) = (self.text("/cluster"), self.text("/databaseRecord/host"));
         let service = host.split('.').next().unwrap_or_default();
-        let index = self.cells().iter().position(|cell| names::multigateway(cluster, &cell.name) == service);
+        let (database, table_group, shard) =
+            (self.database_name(), self.text("/tableGroup"), self.text("/shard"));
+        let unit = names::Shard { cluster, database, table_group, shard };
+        let gateway = |cell: &str| {
+            if self.has("unit") { unit.multigateway(cell) } else { names::multigateway(cluster, cell) }
+        };
+        let index = self.cells().iter().position(|cell| gateway(&cell.name) == service);
         TemplateItem { list: CELLS, index, name: service }.to_string()
     }
 
@@ -216,19 +246,28 @@ impl FieldSource<'_> {
     }
 
     fn database_template(&self) -> TemplateItem<'_> {
-        let name = self.text("/database");
+        let name = self.database_name();
         let index = self.databases().iter().position(|database| database.name == name);
         TemplateItem { list: "spec.databases.templates", index, name }
     }
 
     fn database(&self) -> Option<&DatabaseTemplate> {
-        let name = self.text("/database");
+        let name = self.database_name();
         self.databases().iter().find(|database| database.name == name)
     }
 
     fn databases(&self) -> &[DatabaseTemplate] {
         let databases = self.cluster.and_then(|cluster| cluster.spec.databases.as_ref());
         databases.map_or(&[], |databases| &databases.templates)
+    }
+
+    fn database_name(&self) -> &str {
+        self.text(if self.kind == ChildKind::MultiShard { "/database" } else { "/unit/database" })
+    }
+
+    /// True if the child has an optional field.
+    fn has(&self, field: &str) -> bool {
+        !matches!(self.spec[field], Value::Null | Value::Bool(false))
     }
 
     fn text(&self, pointer: &str) -> &str {
@@ -264,6 +303,7 @@ mod tests {
     use super::*;
     use crate::document::path::FieldPath;
     use crate::testing::reviews::{children, cluster, sharded_cluster};
+    use crate::testing::{cell_etcd, edited, with_databases};
 
     /// The schema of a kind.
     fn schema(kind: &str) -> Value {
@@ -302,11 +342,13 @@ mod tests {
     #[test]
     fn every_field_of_a_child_has_a_source_in_the_cluster() {
         let cluster_schema = schema("MultigresCluster");
-        for (cluster, kind) in [cluster(), sharded_cluster()]
+        let units =
+            serde_json::from_value(edited(with_databases("*a a b"), &[cell_etcd(&json!({}))])).unwrap();
+        for (cluster, kind) in [cluster(), sharded_cluster(), units]
             .iter()
             .flat_map(|cluster| ChildKind::ALL.map(|kind| (cluster, kind)))
         {
-            let (child, schema) = (&children(kind, cluster)[0], schema(kind.as_str()));
+            let (child, schema) = (children(kind, cluster).pop().unwrap(), schema(kind.as_str()));
             let source = FieldSource { kind, spec: &child["spec"], cluster: Some(cluster) };
             let mut leaves = 0;
             each_leaf(&schema["properties"]["spec"], &mut Vec::new(), &mut |path| {
@@ -315,10 +357,9 @@ mod tests {
                 match source.of(path) {
                     Some(found) => assert!(has_field(&cluster_schema, &found), "{field}: {found}"),
                     None => assert!(
-                        ["cluster", "cell", "database", "tableGroup", "shard"]
-                            .map(|name| [Field(name)])
-                            .iter()
-                            .any(|identity| identity == path),
+                        ["cluster", "cell", "database", "tableGroup", "shard", "unit"]
+                            .map(Field)
+                            .contains(&path[0]),
                         "{field}"
                     ),
                 }
@@ -326,6 +367,47 @@ mod tests {
             assert!(leaves > 20, "{kind:?}: {leaves}");
         }
         assert!(!has_field(&cluster_schema, "spec.cells.templates[0].spec.nothing"));
+    }
+
+    #[test]
+    fn a_unit_comes_from_its_database_and_an_etcd_from_its_cell() {
+        let cluster =
+            serde_json::from_value(edited(with_databases("*a a b"), &[cell_etcd(&json!({}))])).unwrap();
+        let (database, etcd) = ("spec.databases.templates[1]", "spec.cells.templates[0].spec.topoServer");
+        let gateway = |field| [Field("multiGateway"), Field(field)];
+        let record = |field| [Field("databaseRecord"), Field(field)];
+        for (kind, path, field, removed) in [
+            (
+                ChildKind::MultiCell,
+                &gateway("replicas")[..],
+                format!("{database}.spec.gateway.replicas"),
+                database,
+            ),
+            (
+                ChildKind::MultiCell,
+                &gateway("image"),
+                "spec.cells.templates[1].spec.multiGateway.image".into(),
+                database,
+            ),
+            (ChildKind::MultiOrch, &[Field("image")], "spec.orchestrator.spec.image".into(), database),
+            (
+                ChildKind::MultiShard,
+                &record("port"),
+                format!("{database}.spec.gateway.service.port"),
+                database,
+            ),
+            (
+                ChildKind::MultiShard,
+                &record("tls"),
+                "spec.cells.templates[0].spec.multiGateway.tls".into(),
+                database,
+            ),
+            (ChildKind::TopoServer, &[Field("image")], format!("{etcd}.managedSpec.image"), etcd),
+        ] {
+            let child = children(kind, &cluster).pop().unwrap();
+            let source = FieldSource { kind, spec: &child["spec"], cluster: Some(&cluster) };
+            assert_eq!((source.of(path), source.removal()), (Some(field), format!("remove {removed} there")));
+        }
     }
 
     #[test]

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::Toleration;
 use multigres_crds::range::{ANNOTATION as SOURCE_RANGES, Range};
+use multigres_crds::resolve::{claims_an_address, gateway};
 use multigres_crds::v1alpha1::{GatewayService, ServiceType};
 
 use super::placement::toleration;
@@ -13,6 +14,7 @@ use super::refuse;
 use crate::document::path::Path;
 use crate::engine::fields::Fields;
 use crate::engine::findings::Reporter;
+use crate::engine::view::View;
 use crate::report::quote;
 
 const APP_ARMOR: &str = "container.apparmor.security.beta.kubernetes.io/";
@@ -31,6 +33,27 @@ pub(super) fn of_pods<'a>(object: &impl Fields<'a>, report: &mut Reporter<'_>) {
             if let Some(problem) = problem_of_pods(key, value, pods.containers) {
                 refuse(&path.key(key), value, &problem, report);
             }
+        }
+    });
+}
+
+/// Checks the Services that databases ask for. Annotations that they inherit are checked in the cells.
+pub(super) fn of_units(view: &View<'_>, report: &mut Reporter<'_>) {
+    view.each_database(|path, database| {
+        let (spec, path) = (&database.template.spec, path.field("spec.gateway.service"));
+        if spec.gateway.is_none() || !view.knows(&path.field("type")) {
+            return;
+        }
+        let service = gateway(view.spec(), None, Some(spec)).service;
+        of_service(&path, &service, report);
+        let groups = database.groups.iter().filter(|group| view.are_units(database, group));
+        let has_several = groups.map(|group| i64::from(group.shards)).sum::<i64>() > 1;
+        for (key, value) in
+            service.annotations.iter().filter(|(key, _)| has_several && claims_an_address(key))
+        {
+            let problem =
+                "would be the address of several shards, so writes could reach the wrong one; remove it";
+            refuse(&path.field("annotations").key(key), value, problem, report);
         }
     });
 }

@@ -205,4 +205,6 @@ fn a_standalone_shard_without_a_schedule_causes_a_warning() {
     assert_eq!(warnings(&edited(shard.clone(), &[edit("/spec/backup", "/schedules", daily)])), 0);
     // Another shard of the database is responsible for it.
     assert_eq!(warnings(&edited(shard.clone(), &[edit("/spec", "/databaseRecord", json!(null))])), 0);
+    let lead = json!({"database": "short", "tableGroup": "big", "shard": "0-80"});
+    assert_eq!(warnings(&edited(shard.clone(), &[edit("/spec/databaseRecord", "/lead", lead)])), 0);
 }

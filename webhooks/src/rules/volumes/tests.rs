@@ -3,7 +3,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::engine::testing::{Claims, create, decode_child, found, update};
-use crate::testing::{Edit, FULL, SHORT, edit, edited, small, volume};
+use crate::testing::{Edit, FULL, SHORT, cell_etcd, edit, edited, small, volume};
 
 const PRIMARY: &str = "/spec/pools/0/primary/dataVolumeClaimTemplate";
 const PRIMARY_PATH: &str = "spec.databases.templates[0].spec.pools[0].primary.dataVolumeClaimTemplate";
@@ -347,4 +347,14 @@ fn storage_class_and_access_modes_cannot_change() {
     let to = |name: &str| edited(small(), &class(json!(name)));
     assert!(found("U06", &to("standard"), Some(&small()), &claims).is_empty());
     assert!(!found("U06", &to("fast"), Some(&small()), &claims).is_empty());
+}
+
+#[test]
+fn the_volumes_of_the_etcd_of_a_cell_cannot_shrink() {
+    let of = |size: &str| vec![cell_etcd(&json!({"dataVolumeClaimTemplate": volume(size)}))];
+    let refused = "Forbidden spec.cells.templates[0].spec.topoServer.managedSpec.dataVolumeClaimTemplate.resources.requests.storage";
+    update(
+        "U05",
+        &[(vec![], of("1Gi"), &[]), (of("2Gi"), of("3Gi"), &[]), (of("2Gi"), of("1Gi"), &[refused])],
+    );
 }

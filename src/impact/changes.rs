@@ -1,0 +1,85 @@
+//! Finds the children that an update changes. A large cluster has thousands, but few of them change at once.
+
+use std::collections::{HashMap, HashSet};
+
+use kube::ResourceExt;
+use kube::core::object::HasSpec;
+use multigres_crds::kind::ChildKind;
+use multigres_crds::resolve::{self, Children, behind_own_gateways, section_is_managed};
+use multigres_crds::v1alpha1::{MultiShard, MultigresCluster};
+use multigres_webhooks::knowledge::lookup::{Known, Lookup};
+
+/// The children before and after an update, without most of those that stay the same.
+pub struct Changes {
+    pub before: Children,
+    pub after: Children,
+    /// The managed databases that the gateways of the cells served before.
+    pub served: Vec<String>,
+}
+
+impl Changes {
+    /// The changes of an update.
+    pub fn between(old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Self {
+        let mut changes = match existing(old, new, lookup) {
+            Some(before) => {
+                let own = before.shards.iter().filter(|shard| !shard.spec.unit && shard.spec.can_serve());
+                let served = own.map(|shard| shard.spec.database.clone()).collect();
+                Self { before, after: resolve::children(new), served }
+            }
+            None => Self::of_specs(old, new),
+        };
+        let Self { before, after, .. } = &mut changes;
+        leave_out_unchanged(&mut before.shards, &mut after.shards);
+        leave_out_unchanged(&mut before.cells, &mut after.cells);
+        leave_out_unchanged(&mut before.unit_orchs, &mut after.unit_orchs);
+        changes
+    }
+
+    /// Shards are large, so those that have neither changed nor moved are dropped one by one.
+    fn of_specs(old: &MultigresCluster, new: &MultigresCluster) -> Self {
+        let [mut before, mut after] = [old, new].map(resolve::children_without_shards);
+        let mut old_shards = resolve::shards(old);
+        for new_shard in resolve::shards(new) {
+            match old_shards.next() {
+                Some(old_shard) if is_unchanged(&old_shard, &new_shard) => {}
+                old_shard => {
+                    before.shards.extend(old_shard);
+                    after.shards.push(new_shard);
+                }
+            }
+        }
+        before.shards.extend(old_shards);
+        let is_managed = section_is_managed(&old.spec, ChildKind::MultiShard);
+        let served = behind_own_gateways(&old.spec).into_iter().filter(|_| is_managed).cloned().collect();
+        Self { before, after, served }
+    }
+}
+
+/// The existing children, if the update unpauses the cluster. They may differ from those of the old spec, because
+/// changes of the spec had no effect while the cluster was paused.
+fn existing(old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Option<Children> {
+    let is_paused = |cluster: &MultigresCluster| cluster.spec.paused == Some(true);
+    if !is_paused(old) || is_paused(new) {
+        return None;
+    }
+    match lookup.controlled_children(old) {
+        Known::Yes(children) => Some(children),
+        Known::NotYet => None,
+    }
+}
+
+fn is_unchanged(old: &MultiShard, new: &MultiShard) -> bool {
+    old.metadata.name == new.metadata.name && old.spec == new.spec
+}
+
+/// Removes the children that are in both lists, with the same spec.
+fn leave_out_unchanged<K: ResourceExt + HasSpec<Spec: PartialEq>>(before: &mut Vec<K>, after: &mut Vec<K>) {
+    let unchanged: HashSet<String> = {
+        let by_name: HashMap<_, _> = after.iter().map(|child| (&child.meta().name, child.spec())).collect();
+        let stays = |old: &&K| by_name.get(&old.meta().name) == Some(&old.spec());
+        before.iter().filter(stays).map(ResourceExt::name_any).collect()
+    };
+    for children in [before, after] {
+        children.retain(|child| !unchanged.contains(&child.name_any()));
+    }
+}

@@ -1,0 +1,125 @@
+//! Consequences for units, and for the etcds of cells.
+
+use super::*;
+
+/// A cluster with these databases in one cell, each with three instances and a role.
+fn with(default: Option<&str>, databases: &[&str]) -> Value {
+    let claim = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
+    let pools = json!([{"type": "replica", "cell": "east", "replicas": 3, "dataVolumeClaimTemplate": claim}]);
+    let group = json!({"name": "default", "partitioning": {"shards": 1}, "shardTemplate": {"pools": pools}});
+    let spec = json!({"roles": [{"name": "app", "access": "owner"}], "tableGroups": [group]});
+    let templates: Vec<Value> = databases.iter().map(|name| json!({"name": name, "spec": spec})).collect();
+    json!({"metadata": {"name": "c", "namespace": "n"}, "spec": {
+        "globalTopoServer": {"rootPath": "/m"},
+        "cells": {"templates": [{"name": "east", "spec": {}}]},
+        "databases": {"defaultDatabase": default, "templates": templates},
+    }})
+}
+
+const FORGET: &str =
+    "the gateways of the cells restart at once, to forget the databases that leave; clients must reconnect";
+
+#[test]
+fn a_database_comes_and_goes_without_a_restart_of_the_others() {
+    let (one, two) = (|| with(Some("a"), &["a"]), || with(Some("a"), &["b", "a"]));
+    assert_eq!(between(one(), two()), [""; 0]);
+    assert_eq!(between(with(None, &["a"]), two()), [""; 0]);
+    // Three instances, two gateways and an orchestrator.
+    assert_eq!(between(two(), one()), ["database \"b\" removed: 6 pods deleted, 4 volumes kept (Retain)"]);
+}
+
+#[test]
+fn a_database_that_leaves_shared_gateways_stops() {
+    let (shared, separate) = (with(None, &["a", "b"]), with(Some("a"), &["a", "b"]));
+    let expected = [
+        "b/0-inf: 3 pods restart at once (defaultDatabase): the database stops for about a minute",
+        "database \"b\": clients must connect to the new host c-multigateway-b-east, as in its Secrets",
+        "database \"b\": not reachable from outside of Kubernetes without its gateway.service.type",
+        FORGET,
+        "multiorch east: 1 pod restarts (databases)",
+    ];
+    assert_eq!(between(shared.clone(), separate.clone()), expected);
+    // The same was written while the cluster was paused.
+    let mut paused = separate.clone();
+    paused["spec"]["paused"] = json!(true);
+    assert_eq!(knowing(&Before(shared.clone()), paused, separate.clone()), expected);
+    let mut exposed = separate;
+    exposed["spec"]["databases"]["templates"][1]["spec"]["gateway"] =
+        json!({"service": {"type": "LoadBalancer"}});
+    assert!(!between(shared, exposed).iter().any(|line| line.contains("not reachable")));
+}
+
+#[test]
+fn gateways_restart_when_they_are_no_longer_shared() {
+    for (old, default, new, restart) in [
+        (&["a", "b"][..], None, &["a"][..], true),
+        (&["a"], Some("b"), &["a", "b"], true),
+        (&["a", "b", "c"], None, &["a", "b"], false),
+        (&["a"], Some("a"), &["b"], false),
+    ] {
+        let lines = between(with(None, old), with(default, new));
+        assert_eq!(lines.iter().any(|line| line == FORGET), restart, "{old:?} → {new:?}");
+    }
+}
+
+#[test]
+fn the_gateways_of_a_unit_are_told_apart_and_its_roles_are_told_once() {
+    let mut old = with(Some("a"), &["a", "b"]);
+    old["spec"]["databases"]["templates"][1]["spec"]["tableGroups"][0]["partitioning"]["shards"] = json!(2);
+    let mut new = old.clone();
+    let database = &mut new["spec"]["databases"]["templates"][1]["spec"];
+    database["gateway"] = json!({"replicas": 1, "service": {"port": 6432}});
+    database["roles"][0]["access"] = json!("readOnly");
+    assert_eq!(
+        between(old, new),
+        [
+            "database \"b\": fewer rights for \"app\"",
+            "multigateway east of b/default/0-80: port 5432 → 6432: clients must connect to the new one",
+            "multigateway east of b/default/80-inf: port 5432 → 6432: clients must connect to the new one",
+            "multigateway east of b/0-80: 2 → 1 pods",
+            "multigateway east of b/80-inf: 2 → 1 pods",
+        ]
+    );
+}
+
+#[test]
+fn the_etcd_of_a_cell_follows_the_section_of_the_cells() {
+    let mut old = with(None, &[]);
+    old["spec"]["globalTopoServer"]["external"] = json!({"address": "etcd:2379"});
+    old["spec"]["persistentVolumeClaimRetentionPolicy"] = json!({"whenDeleted": "Delete"});
+    old["spec"]["cells"]["templates"][0]["spec"]["topoServer"] = json!({"managedSpec": {"image": "etcd:1"}});
+    let after = |edit: fn(&mut Value)| {
+        let mut new = old.clone();
+        edit(&mut new["spec"]["cells"]);
+        between(old.clone(), new)
+    };
+    assert_eq!(
+        after(|cells| cells["templates"][0]["spec"]["topoServer"]["managedSpec"]["image"] = json!("etcd:2")),
+        ["etcd east: 3 pods restart one at a time (image 1 → 2)"]
+    );
+    assert_eq!(
+        after(|cells| cells["templates"][0]["spec"] = json!({})),
+        ["etcd east removed: 3 pods deleted, 3 volumes deleted (Delete)"]
+    );
+    assert_eq!(
+        after(|cells| cells["managed"] = json!(false)),
+        ["MultiCell east", "TopoServer c-etcd-east"]
+            .map(|child| format!("cells.managed true → false: {child} released: not deleted, yours to edit"))
+    );
+}
+
+#[test]
+fn the_etcd_of_a_new_cell_restarts_the_pods_only_with_internal_tls() {
+    for internal in [false, true] {
+        let mut old = with(Some("a"), &["a"]);
+        old["spec"]["tls"] = json!({ "internal": internal });
+        let mut new = old.clone();
+        let cell = json!({"name": "west", "spec": {"topoServer": {"managedSpec": {}}}});
+        new["spec"]["cells"]["templates"].as_array_mut().unwrap().push(cell);
+        let lines = between(old, new);
+        assert_eq!(
+            lines.iter().map(|line| &line[..16]).collect::<Vec<_>>(),
+            Vec::from_iter(internal.then_some("all pods restart"))
+        );
+    }
+}
