@@ -4,7 +4,9 @@
 //! logs nor in the views of PostgreSQL.
 
 mod plan;
+mod protection;
 mod scram;
 
-pub use plan::{FoundRole, MONITOR, ROLES, RolePlan, WantedRole, plan, set_password};
+pub use plan::{FoundRole, MONITOR, Membership, ROLES, RolePlan, WantedRole, plan, set_password};
+pub use protection::{SEARCH_PATH, protection, settings_of_superuser};
 pub use scram::{is_verifier_of, secret_digest};

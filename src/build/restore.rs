@@ -29,6 +29,7 @@ use super::pod::Pod;
 use super::pooler::{CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, POOLER_DIR};
 use super::repository::{Repository, SOURCE};
 use super::{Manifest, own_image, recovery, volume};
+use crate::logins::settings_of_superuser;
 
 /// Label with a digest of `restoreFrom`.
 pub const REQUEST: &str = "multigres.com/restore";
@@ -66,13 +67,15 @@ pub fn restore(shard: &MultiShard, from: &RestoreFrom, source: &Repository) -> V
     let own = Repository::of(spec);
     let mut data = work.container("data", source, SOURCE, target(from.target.as_ref()));
     data.env.get_or_insert_default().extend([
-        env("SOURCE_DATABASE", from.source(&spec.cluster, &spec.database).1),
+        env("SOURCE_DATABASE", &literal(from.source(&spec.cluster, &spec.database).1)),
         env("DATABASE", &spec.database),
         env("COORDINATOR", &format!("{}_restore", work.pool.cell)),
         env("DURABILITY_POLICY", spec.durability_policy.as_str()),
         env("QUORUM_TYPE", spec.durability_policy.quorum_type()),
         env("COPIES", &DurabilityPolicy::COPIES.to_string()),
         env("POSTGRES_PASSWORD_FILE", PASSWORD_FILE),
+        // Without the shard's parameters, because a Job cannot be changed. The operator adds them later.
+        env("SETTINGS_OF_SUPERUSER", &literal(&settings_of_superuser(&StringMap::new()))),
         env("PG_HBA", &format!("{CONFIGURATION_PATH}/{PG_HBA_FILE}")),
     ]);
     data.volume_mounts.get_or_insert_default().push(volume::mount_read_only(PASSWORD, PASSWORD_PATH));
@@ -109,7 +112,11 @@ fn target(target: Option<&RestoreTarget>) -> Vec<String> {
             vec!["--type=time".to_owned(), format!("--target={time}")]
         }
         (_, Some(lsn), ..) => vec!["--type=lsn".to_owned(), format!("--target={lsn}")],
-        (_, _, Some(name), _) => vec!["--type=name".to_owned(), format!("--target={name}")],
+        (_, _, Some(name), _) => {
+            // pgBackRest puts the name between quotes in the configuration of PostgreSQL, without escaping it.
+            let name = name.replace('\\', r"\\").replace('\'', "''");
+            vec!["--type=name".to_owned(), format!("--target={name}")]
+        }
         (.., Some(backup)) => vec!["--type=immediate".to_owned(), format!("--set={backup}")],
         _ => return vec!["--type=default".to_owned()],
     };

@@ -24,22 +24,32 @@ export PGBACKREST_PG1_PATH="$PGDATA" PGBACKREST_PG1_SOCKET_PATH="$SOCKETS"
 export PGBACKREST_LOCK_PATH="$STATE/lock" PGBACKREST_SPOOL_PATH="$STATE/spool" PGBACKREST_LOG_PATH="$STATE"
 export PGBACKREST_LOG_LEVEL_FILE=info PGBACKREST_LOG_LEVEL_CONSOLE=info
 export PGBACKREST_COMPRESS_TYPE=zst PGBACKREST_START_FAST=y PGBACKREST_EXPIRE_AUTO=n
+# The owner of a database may have shadowed built-in names, and changed its settings. These options of every session override
+# them.
+export PGOPTIONS="-c search_path=pg_catalog,pg_temp -c role=none -c standard_conforming_strings=on -c client_encoding=UTF8 \
+-c default_transaction_read_only=off -c local_preload_libraries= -c statement_timeout=0 -c idle_session_timeout=0 \
+-c idle_in_transaction_session_timeout=0 -c password_encryption=scram-sha-256"
 # An earlier container may have left these locks, and other processes may have its process ids now.
 rm -f "$PGDATA/postmaster.pid"
 mkdir -p "$STATE" "$SOCKETS" /data/pgbackrest
 : >"$PGBACKREST_CONFIG"
 
+# Prints its arguments as they are. `echo` would interpret backslashes.
+line() {
+    printf '%s\n' "$*"
+}
+
 say() {
-    echo "restore: $*"
+    line "restore: $*"
 }
 
 fail() {
-    echo "$*" >"$STATE/why"
+    line "$*" >"$STATE/why"
     exit 1
 }
 
 refuse() {
-    echo "$*" >"$STATE/why"
+    line "$*" >"$STATE/why"
     exit "$REFUSED"
 }
 
@@ -59,13 +69,13 @@ finish() {
     if [ "$code" = 0 ]; then
         cat "$STATE/result" >"$LAST_WORDS"
     elif [ -s "$STATE/why" ]; then
-        echo "$step: $(cat "$STATE/why")" >"$LAST_WORDS"
+        line "$step: $(cat "$STATE/why")" >"$LAST_WORDS"
     else
         why=$(last_error "$STATE/output")
         # pgBackRest treats an unreadable repository as empty, and logs the cause as a warning.
         cause=$(sed -n 's/^ *[A-Za-z]*Error: //p' "$STATE/output" | tail -n 1)
         [ -z "$cause" ] || code=1
-        echo "$step: ${why:-ended with code $code}${cause:+ ($cause)}" >"$LAST_WORDS"
+        line "$step: ${why:-ended with code $code}${cause:+ ($cause)}" >"$LAST_WORDS"
     fi
     exit "$code"
 }
@@ -97,14 +107,15 @@ take() {
 sql() {
     database=$1
     shift
-    # Users of the source may have shadowed built-in functions in schema public. The superuser must not call them.
-    PGOPTIONS='-c search_path=pg_catalog' psql --no-psqlrc --quiet --tuples-only --no-align --set=ON_ERROR_STOP=1 \
+    psql --no-psqlrc --quiet --tuples-only --no-align --set=ON_ERROR_STOP=1 \
         --host="$SOCKETS" --username=postgres --dbname="$database" "$@"
 }
 
 # Starts PostgreSQL without network connections. The arguments are further options. Fails if PostgreSQL exits at once.
 start() {
     echo 'local all all trust' >"$STATE/pg_hba.conf"
+    # Older versions refuse this setting.
+    ! grep -qsx '1[7-9]\|[2-9][0-9]' "$PGDATA/PG_VERSION" || PGOPTIONS="$PGOPTIONS -c transaction_timeout=0"
     # A hot standby would need limits as high as those of the source. The parameters of the shard must neither hide errors,
     # nor end a check, nor start jobs. The options form one line, because a shell parses them.
     set -- "-c listen_addresses= -c port=5432 -c unix_socket_directories=$SOCKETS -c hba_file=$STATE/pg_hba.conf" \
@@ -125,7 +136,7 @@ stop() {
 # Waits until the recovery has finished. Fails if PostgreSQL exits first.
 is_recovered() {
     start -c archive_mode=off || return 1
-    until [ "$(sql template1 --command='SELECT pg_is_in_recovery()' 2>/dev/null)" = f ]; do
+    until [ "$(sql template1 --command='SELECT pg_catalog.pg_is_in_recovery()' 2>/dev/null)" = f ]; do
         pg_ctl status --pgdata="$PGDATA" >/dev/null || return 1
         sleep 1
     done
@@ -134,9 +145,11 @@ is_recovered() {
 # Prints why WAL in the repository was not replayed. PostgreSQL treats WAL that it cannot fetch or read as the end of the WAL.
 # Only zeros are a real end: an abandoned timeline ends with them.
 unread() {
-    if grep ' ERROR: \[' "$SERVER_LOG" >"$STATE/errors"; then
+    # The name of a restore point may look like an error.
+    sed '/LOG: *\(starting point-in-time recovery to\|recovery stopping at restore point\) "/d' "$SERVER_LOG" >"$STATE/replay"
+    if grep ' ERROR: \[' "$STATE/replay" >"$STATE/errors"; then
         echo "WAL cannot be fetched: $(last_error "$STATE/errors")"
-    elif grep 'LOG: .*\(invalid\|incorrect\|unexpected\|out-of-sequence\) ' "$SERVER_LOG" >"$STATE/errors" &&
+    elif grep 'LOG: .*\(invalid\|incorrect\|unexpected\|out-of-sequence\) ' "$STATE/replay" >"$STATE/errors" &&
         grep -v 'got 0$\|magic number 0000 ' "$STATE/errors" | sed 's/.*LOG: */WAL is damaged: /' | grep .; then
         :
     elif [ -n "$runs" ] && [ "$*" = --type=default ]; then
@@ -161,7 +174,7 @@ replay() {
         pgbackrest --delta "$@" restore
         # The source continues to archive. The replay must reach at least the segment that is the newest now.
         pgbackrest --log-level-console=off info | sed -n 's|^ *wal archive min/max .*/||p' | tail -n 1 >"$STATE/newest"
-        echo "$*" >"$STATE/fetched"
+        line "$*" >"$STATE/fetched"
     fi
     is_recovered || runs=
     ended=$(unread "$@")
@@ -198,12 +211,12 @@ recover() {
 rename() {
     sql template1 --set=from="$SOURCE_DATABASE" --set=to="$DATABASE" <<'SQL'
 SELECT 'ALTER DATABASE postgres RENAME TO postgres_of_source'
-FROM pg_database WHERE datname = :'from' AND datname <> :'to' AND :'to' = 'postgres' \gexec
-SELECT format('ALTER DATABASE %I RENAME TO %I', :'from', :'to')
-FROM pg_database WHERE datname = :'from' AND NOT EXISTS (SELECT FROM pg_database WHERE datname = :'to') \gexec
-SELECT 'CREATE DATABASE postgres' WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = 'postgres') \gexec
+FROM pg_catalog.pg_database WHERE datname = :'from' AND datname <> :'to' AND :'to' = 'postgres' \gexec
+SELECT pg_catalog.format('ALTER DATABASE %I RENAME TO %I', :'from', :'to') FROM pg_catalog.pg_database
+WHERE datname = :'from' AND NOT EXISTS (SELECT FROM pg_catalog.pg_database WHERE datname = :'to') \gexec
+SELECT 'CREATE DATABASE postgres' WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_database WHERE datname = 'postgres') \gexec
 SQL
-    sql template1 --command='SELECT datname FROM pg_database' | grep -qxF "$DATABASE" ||
+    sql template1 --command='SELECT datname FROM pg_catalog.pg_database' | grep -qxF "$DATABASE" ||
         refuse "the backup has no database \"$SOURCE_DATABASE\""
 }
 
@@ -219,9 +232,10 @@ tablegroup_table: oid bigint, tablegroup_oid bigint, name text'
 forget() {
     tables=$(
         sql "$DATABASE" <<'SQL'
-SELECT relname || ': ' || string_agg(attname || ' ' || format_type(atttypid, atttypmod), ', ' ORDER BY attnum)
-FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid AND attnum > 0 AND NOT attisdropped
-WHERE relnamespace = to_regnamespace('multigres') AND relkind NOT IN ('i', 'S') GROUP BY relname ORDER BY relname
+SELECT relname || ': ' ||
+    pg_catalog.string_agg(attname || ' ' || pg_catalog.format_type(atttypid, atttypmod), ', ' ORDER BY attnum)
+FROM pg_catalog.pg_class JOIN pg_catalog.pg_attribute ON attrelid = pg_class.oid AND attnum > 0 AND NOT attisdropped
+WHERE relnamespace = pg_catalog.to_regnamespace('multigres') AND relkind NOT IN ('i', 'S') GROUP BY relname ORDER BY relname
 SQL
     )
     if [ "$tables" != "$TABLES" ]; then
@@ -232,22 +246,27 @@ SQL
         --set=quorum="$QUORUM_TYPE" --set=copies="$COPIES" <<'SQL'
 TRUNCATE multigres.rule_history, multigres.heartbeat, multigres.current_rule;
 INSERT INTO multigres.current_rule VALUES
-    ('0', 0, 0, NULL, :'coordinator', '{}', :'policy', :'quorum', :'copies', now());
+    ('0', 0, 0, NULL, :'coordinator', '{}', :'policy', :'quorum', :'copies', pg_catalog.now());
 SQL
 }
 
-# Replaces the password of the source, removes its replication settings, and disables its subscriptions.
+# Replaces the password of the source, removes its replication settings, and disables its subscriptions. The superuser gets its
+# settings here, because poolers connect before the operator does.
 adopt() {
+    # psql asks for the password twice, and sends only its verifier.
+    password=$(tr -d '\r\n' <"$POSTGRES_PASSWORD_FILE")
+    printf '%s\n' "$password" "$password" | sql template1 --command='\password postgres'
+    sql "$DATABASE" --command="$SETTINGS_OF_SUPERUSER"
     sql template1 <<'SQL'
-\set password `cat "$POSTGRES_PASSWORD_FILE"`
-ALTER ROLE postgres PASSWORD :'password';
-SELECT format('ALTER SYSTEM RESET %I', name) FROM pg_settings WHERE name LIKE 'recovery_target%' OR name IN (
+SELECT pg_catalog.format('ALTER SYSTEM RESET %I', name) FROM pg_catalog.pg_settings
+WHERE name LIKE 'recovery_target%' OR name IN (
     'archive_command', 'archive_mode', 'primary_conninfo', 'primary_slot_name', 'restore_command',
     'synchronous_commit', 'synchronous_standby_names') \gexec
 SQL
     sql "$DATABASE" <<'SQL'
-SELECT format('ALTER SUBSCRIPTION %I DISABLE', subname) FROM pg_subscription JOIN pg_database ON subdbid = pg_database.oid
-WHERE subenabled AND datname = current_database() \gexec
+SELECT pg_catalog.format('ALTER SUBSCRIPTION %I DISABLE', subname)
+FROM pg_catalog.pg_subscription JOIN pg_catalog.pg_database ON subdbid = pg_database.oid
+WHERE subenabled AND datname = pg_catalog.current_database() \gexec
 SQL
     cp "$PG_HBA" "$PGDATA/pg_hba.conf"
     rm -rf "$PGDATA/multigres"
@@ -264,10 +283,15 @@ check() {
 count() {
     sql template1 --set=job="$JOB_ID" --set=same="$1" <<'SQL'
 \set info `pgbackrest --output=json --log-level-console=off info`
-SELECT count(*)
-FROM jsonb_array_elements(:'info') stanza, jsonb_array_elements(stanza -> 'backup') backup
+SELECT pg_catalog.count(*)
+FROM pg_catalog.jsonb_array_elements(:'info') stanza, pg_catalog.jsonb_array_elements(stanza -> 'backup') backup
 WHERE (backup -> 'annotation' ->> 'job_id' IS NOT DISTINCT FROM :'job' AND backup ->> 'error' = 'false') = :'same'
 SQL
+}
+
+# Marks a prefix in a bucket as that of this cluster, and fails if it has the mark of another one.
+claim() {
+    [ ! -e /etc/pgctld/mark_bucket.sh ] || said=$(sh /etc/pgctld/mark_bucket.sh) || fail "$said"
 }
 
 # Removes leftovers of earlier pods: WAL without a backup, which would conflict with the new timeline, the backup of an
@@ -326,6 +350,7 @@ data)
     stop
     ;;
 backup)
+    take 'mark the repository' claim
     # Every pod repeats this step, because the previous one may have left a partial repository.
     rm -f "$STATE/clear.done"
     take 'prepare the repository' clear

@@ -5,6 +5,8 @@
 //!
 //! The PostgreSQL exporter reads its password only when it starts, so its Secret exists before the pods.
 
+mod passwords;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -13,16 +15,16 @@ use k8s_openapi::ByteString;
 use kube::Resource;
 use multigres_crds::defaults;
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, SecretKeyReference, Truth};
+use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, Truth};
 use multigres_webhooks::report::quote;
 
 use super::context::Context;
 use super::password::StoredPassword;
-use super::{secrets, topology};
+use super::{rotation, secrets, topology};
 use crate::apply::OwnerReference;
 use crate::build::secrets::{monitor, role_connection};
 use crate::events::EventReason;
-use crate::logins::{FoundRole, MONITOR, ROLES, RolePlan, WantedRole, plan};
+use crate::logins::{FoundRole, MONITOR, ROLES, RolePlan, WantedRole, plan, protection};
 use crate::observe::ObjectKey;
 use crate::reason::Reason;
 use crate::status::Trouble;
@@ -54,25 +56,21 @@ pub async fn ensure_monitor(shard: &MultiShard, cx: &Context, owner: &OwnerRefer
         Ok(secret) => StoredPassword::of(secret.as_ref(), defaults::PASSWORD_KEY),
         Err(trouble) => return Some(trouble),
     };
-    let password = match stored {
-        StoredPassword::Password(password) => password,
-        _ => secrets::random_password(),
-    };
+    let password = stored.into_password().unwrap_or_else(secrets::random_password);
     secrets::ensure_manifest(cx, owner, &monitor(shard, &password)).await
 }
 
-/// Makes the roles of a database match its spec while its primary accepts writes.
+/// Makes the roles of a shard match its spec while its primary accepts writes. A shard is not Ready before that, nor
+/// before it has its [`protection`].
 pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginReport {
     let before = shard.status.as_ref().map_or(&[][..], |status| &status.roles);
     // Another shard has the roles of applications if this one has no record.
     let no_record = DatabaseRecord::default();
     let record = shard.spec.database_record.as_ref().unwrap_or(&no_record);
-    if record.roles.is_empty() && before.is_empty() && !shard.spec.has_monitor() {
-        return LoginReport::default();
-    }
     if shard.spec.paused || roles.serving_writes != Truth::True {
         return LoginReport::default();
     }
+    rotation::revert_manual_change(shard, cx).await;
     let owner = OwnerReference::to(shard);
     let state = secrets::secrets_digest(shard, cx, &secrets_of(shard, &record.roles));
     if cx.logins.are_unchanged(&owner.uid, state) {
@@ -86,19 +84,26 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         connections.push(connection.flatten());
     }
     if shard.spec.has_monitor() {
-        let password = monitor_password(shard, cx).await.map_err(|trouble| troubles.push(trouble));
+        let password = passwords::of_exporter(shard, cx).await.map_err(|trouble| troubles.push(trouble));
         wanted.push(WantedRole::of_exporter(password.ok()));
     }
-    let digest = digest(record, &wanted, &connections);
+    let protection = protection(&shard.spec);
+    let digest = digest(record, &wanted, &connections, &protection);
     if cx.logins.are_right(&owner.uid, digest, state.filter(|_| troubles.is_empty())) {
         return LoginReport { roles: None, troubles };
     }
-    let plan = match change(shard, cx, &wanted).await {
+    let changed = if wanted.is_empty() && before.is_empty() {
+        // Restored data may have roles of its source. They stay as they are until the spec has roles.
+        topology::execute(shard, cx, protection).await.map(|_| RolePlan::default())
+    } else {
+        change(shard, cx, &wanted, &protection).await
+    };
+    let plan = match changed {
         Ok(plan) => plan,
         Err(trouble) => return LoginReport { roles: None, troubles: [troubles, vec![trouble]].concat() },
     };
     wanted.retain(|wanted| !plan.refused.iter().any(|refused| refused == wanted.name));
-    let unwritten = write_secrets(shard, cx, record, &wanted).await;
+    let unwritten = write_secrets(shard, cx, record, &mut wanted).await;
     let is_right = plan == RolePlan::default() && unwritten.is_empty();
     troubles.extend(unwritten);
     if !plan.refused.is_empty() {
@@ -127,36 +132,38 @@ fn able_to_log_in(wanted: &[WantedRole<'_>], before: &[String]) -> BTreeSet<Stri
     wanted.iter().filter(is_able).map(|wanted| wanted.name.to_owned()).collect()
 }
 
-/// Writes the connection Secrets of all applications whose password is known.
+/// Writes the connection Secrets of all applications whose password is known. A role whose Secret cannot be written
+/// loses its password here, so that it does not enter the status: its Secret would then look deleted by a user.
 async fn write_secrets(
     shard: &MultiShard,
     cx: &Context,
     record: &DatabaseRecord,
-    wanted: &[WantedRole<'_>],
+    wanted: &mut [WantedRole<'_>],
 ) -> Vec<Trouble> {
-    let (owner, mut troubles) = (OwnerReference::to(shard), Vec::new());
-    for role in &record.roles {
-        let wanted = wanted.iter().find(|wanted| wanted.name == role.name);
-        let Some(password) = wanted.and_then(|wanted| wanted.password.as_deref()) else { continue };
+    let mut troubles = Vec::new();
+    for wanted in wanted {
+        let role = record.roles.iter().find(|role| role.name == wanted.name);
+        let Some((role, password)) = role.zip(wanted.password.as_deref()) else { continue };
         let told = role.password_secret_ref.is_none().then_some(password);
         let manifest = role_connection(shard, record, &role.name, told);
-        troubles.extend(secrets::ensure_manifest(cx, &owner, &manifest).await);
+        if let Some(trouble) = secrets::publish(shard, cx, &manifest).await {
+            troubles.push(trouble);
+            wanted.password = None;
+        }
     }
     troubles
 }
 
-/// Names of the Secrets of roles: the connection Secret of each application, the user's Secret with its password,
-/// and the Secret of the exporter.
+/// Names of the Secrets of roles: the connection Secret of each application, the source of its password, and the
+/// Secret of the exporter.
 fn secrets_of(shard: &MultiShard, roles: &[DatabaseRole]) -> Vec<String> {
     let connections = roles.iter().map(|role| shard.spec.published_as().role_connection(&role.name));
-    let passwords = roles.iter().filter_map(|role| Some(role.password_secret_ref.as_ref()?.name.clone()));
+    let passwords = roles.iter().filter_map(|role| passwords::source(shard, role));
     let monitor = shard.spec.has_monitor().then(|| shard.spec.names().monitor());
     connections.chain(passwords).chain(monitor).collect()
 }
 
-/// Password of a role, and the content of its connection Secret if that exists. The password comes from the user's
-/// Secret or from the connection Secret, or is a new one. So users can replace a generated password by deleting the
-/// connection Secret, or by changing the password in it.
+/// Password of a role, and the content of its connection Secret if that exists.
 async fn read(
     shard: &MultiShard,
     cx: &Context,
@@ -164,42 +171,18 @@ async fn read(
 ) -> Result<(String, Option<SecretData>), Trouble> {
     let name = shard.spec.published_as().role_connection(&role.name);
     let connection = secrets::read(shard, cx, &name).await?;
-    let password = match &role.password_secret_ref {
-        Some(reference) => own_password(shard, cx, &role.name, reference).await?,
-        None => match StoredPassword::of(connection.as_ref(), "password") {
-            StoredPassword::Password(password) => password,
-            _ => secrets::random_password(),
-        },
-    };
+    let password = passwords::of_application(shard, cx, role, connection.as_ref()).await?;
     Ok((password, connection.and_then(|secret| secret.data)))
 }
 
-/// The password of the PostgreSQL exporter.
-async fn monitor_password(shard: &MultiShard, cx: &Context) -> Result<String, Trouble> {
-    let reference =
-        SecretKeyReference { name: shard.spec.names().monitor(), key: defaults::PASSWORD_KEY.to_owned() };
-    own_password(shard, cx, MONITOR, &reference).await
-}
-
-/// The password of a role in one key of a Secret.
-async fn own_password(
+/// Compares the roles with those in PostgreSQL, and changes them. Returns the plan.
+async fn change(
     shard: &MultiShard,
     cx: &Context,
-    role: &str,
-    SecretKeyReference { name, key }: &SecretKeyReference,
-) -> Result<String, Trouble> {
-    match StoredPassword::of(secrets::read(shard, cx, name).await?.as_ref(), key) {
-        StoredPassword::Password(password) => Ok(password),
-        _ => Err(Trouble::passing(
-            Reason::SecretUnavailable,
-            format!("Role {}: Secret {name} has no password in key {}. Add it.", quote(role), quote(key)),
-        )),
-    }
-}
-
-/// Compares the roles with those in PostgreSQL, and changes them. Returns the plan.
-async fn change(shard: &MultiShard, cx: &Context, wanted: &[WantedRole<'_>]) -> Result<RolePlan, Trouble> {
-    let found = topology::execute(shard, cx, ROLES.to_owned()).await?.unwrap_or_default();
+    wanted: &[WantedRole<'_>],
+    protection: &str,
+) -> Result<RolePlan, Trouble> {
+    let found = topology::execute(shard, cx, format!("{ROLES};\n{protection}")).await?.unwrap_or_default();
     let mut found: Vec<FoundRole> = serde_json::from_str(&found)
         .map_err(|_| Trouble::passing(Reason::RolesRefused, "The roles cannot be read from the primary."))?;
     if shard.spec.database_record.is_none() {
@@ -208,7 +191,8 @@ async fn change(shard: &MultiShard, cx: &Context, wanted: &[WantedRole<'_>]) -> 
     }
     let plan = plan(wanted, &found);
     if !plan.statements.is_empty() {
-        topology::execute(shard, cx, plan.statements.join(";\n")).await?;
+        // The plan may give the database an owner, from which the superuser needs more protection.
+        topology::execute(shard, cx, plan.request(protection)).await?;
     }
     if !plan.changes.is_empty() {
         let note = format!("Database {}: {}", quote(&shard.spec.database), plan.changes.join(", "));
@@ -219,10 +203,15 @@ async fn change(shard: &MultiShard, cx: &Context, wanted: &[WantedRole<'_>]) -> 
 
 /// Digest of everything that determines the roles and their connection Secrets. The Secrets themselves are
 /// included, so that edits are detected.
-fn digest(record: &DatabaseRecord, wanted: &[WantedRole<'_>], connections: &[Option<SecretData>]) -> u64 {
+fn digest(
+    record: &DatabaseRecord,
+    wanted: &[WantedRole<'_>],
+    connections: &[Option<SecretData>],
+    protection: &str,
+) -> u64 {
     let mut hasher = DefaultHasher::new();
     // These are plain data, so serialization cannot fail.
-    serde_json::to_string(&(record, connections)).unwrap_or_default().hash(&mut hasher);
+    serde_json::to_string(&(record, connections, protection)).unwrap_or_default().hash(&mut hasher);
     for role in wanted {
         (role.name, &role.password).hash(&mut hasher);
     }
@@ -237,7 +226,7 @@ mod tests {
     fn an_edited_connection_secret_changes_the_digest() {
         let record = DatabaseRecord::default();
         let data = |host: &str| Some(SecretData::from([("host".to_owned(), ByteString(host.into()))]));
-        let digest = |connection: Option<SecretData>| digest(&record, &[], &[connection]);
+        let digest = |connection: Option<SecretData>| digest(&record, &[], &[connection], "");
         assert_eq!(digest(data("a")), digest(data("a")));
         for edited in [data("b"), Some(SecretData::new()), None] {
             assert_ne!(digest(edited), digest(data("a")));

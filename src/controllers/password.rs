@@ -1,20 +1,35 @@
 //! Decides which password of a database is right, from its Secrets, its claims and PostgreSQL itself. Without a
 //! primary, the password in PostgreSQL cannot be changed, so the data must be opened with the right one.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Secret;
+use tokio::time::Instant;
 
 use crate::apply::MANAGER;
+use crate::logins::is_verifier_of;
 use crate::memory::{Memories, PerObject};
 
 /// The key of the password in a connection Secret.
 const PASSWORD: &str = "password";
+/// Interval at which PostgreSQL is asked if it still has the right password. After a change by hand, this must happen
+/// while the poolers still have connections.
+const CHECK_INTERVAL: Duration = Duration::from_mins(1);
+
+/// A password that is known to be right.
+#[derive(Default)]
+struct RightPassword {
+    password: String,
+    /// The verifier that matched it last, because comparing one is expensive.
+    verifier: Option<String>,
+    /// Generation of the shard and time at which PostgreSQL was last asked.
+    asked: Option<(Option<i64>, Instant)>,
+}
 
 /// The passwords of the shards.
 pub struct Passwords {
-    /// Digests of the passwords that are known to be right, so that they are not checked again.
-    right: PerObject<u64>,
+    /// The passwords that are known to be right, so that their Secrets are not compared again.
+    right: PerObject<RightPassword>,
     /// Versions of changed Secrets that the statuses must record.
     versions: PerObject<String>,
     /// Digests of the states in which the Secrets of the shards were right.
@@ -33,12 +48,43 @@ impl Passwords {
 
     /// True if this password is known to be right.
     pub fn is_right(&self, shard: &str, password: &str) -> bool {
-        self.right.get(shard) == Some(digest(password))
+        self.right.lock().get(shard).is_some_and(|right| right.password == password)
     }
 
     /// Records that this password is right.
     pub fn record_right(&self, shard: &str, password: &str) {
-        self.right.insert(shard, digest(password));
+        self.right.insert(shard, RightPassword { password: password.to_owned(), ..RightPassword::default() });
+    }
+
+    /// True if the right password of a shard is known.
+    pub fn is_known(&self, shard: &str) -> bool {
+        self.right.contains(shard)
+    }
+
+    /// Forgets the right password of a shard, because it is being changed or in doubt.
+    pub fn forget(&self, shard: &str) {
+        self.right.remove(shard);
+        self.right_states.remove(shard);
+    }
+
+    /// True if it is time to compare the right password with that in PostgreSQL: once for each generation of the shard,
+    /// and then regularly.
+    pub fn begin_check(&self, shard: &str, generation: Option<i64>) -> bool {
+        let is_recent = |(of, at): (Option<i64>, Instant)| of == generation && at.elapsed() < CHECK_INTERVAL;
+        let mut shards = self.right.lock();
+        let due = shards.get_mut(shard).filter(|right| !right.asked.is_some_and(is_recent));
+        due.map(|right| right.asked = Some((generation, Instant::now()))).is_some()
+    }
+
+    /// The right password, if this verifier belongs to another one.
+    pub fn contradicting(&self, shard: &str, verifier: &str) -> Option<String> {
+        let is_new = |right: &&RightPassword| right.verifier.as_deref() != Some(verifier);
+        let password = self.right.lock().get(shard).filter(is_new)?.password.clone();
+        if !is_verifier_of(verifier, &password) {
+            return Some(password);
+        }
+        self.right.lock().get_mut(shard)?.verifier = Some(verifier.to_owned());
+        None
     }
 
     /// Stores the version of a changed Secret for the next status.
@@ -62,12 +108,6 @@ impl Passwords {
     }
 }
 
-fn digest(password: &str) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    password.hash(&mut hasher);
-    hasher.finish()
-}
-
 /// Content of the password Secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StoredPassword {
@@ -85,6 +125,14 @@ impl StoredPassword {
         match secret {
             None => Self::Nothing,
             Some(secret) => text(secret, key).map_or(Self::Unreadable, Self::Password),
+        }
+    }
+
+    /// The password, if there is one.
+    pub fn into_password(self) -> Option<String> {
+        match self {
+            Self::Password(password) => Some(password),
+            Self::Nothing | Self::Unreadable => None,
         }
     }
 }
@@ -229,6 +277,26 @@ mod tests {
         ] {
             assert_eq!(judge(stored, published, has_data, is_accepted), expected, "{what}");
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_right_password_is_compared_with_postgresql() {
+        let passwords = Passwords::new(&Memories::default());
+        assert!(!passwords.begin_check("a", Some(1)));
+        passwords.record_right("a", "secret");
+        for (seconds, generation, is_due) in [(0, 1, true), (59, 1, false), (1, 1, true), (0, 2, true)] {
+            tokio::time::advance(Duration::from_secs(seconds)).await;
+            assert_eq!(passwords.begin_check("a", Some(generation)), is_due, "{seconds} {generation}");
+        }
+        let verifier = |password: &[u8]| postgres_protocol::password::scram_sha_256(password);
+        let (right, wrong) = (verifier(b"secret"), verifier(b"by hand"));
+        for (verifier, expected) in
+            [(&right, None), (&right, None), (&wrong, Some("secret")), (&String::new(), Some("secret"))]
+        {
+            assert_eq!(passwords.contradicting("a", verifier).as_deref(), expected);
+        }
+        passwords.forget("a");
+        assert!(!passwords.begin_check("a", Some(3)) && passwords.contradicting("a", &wrong).is_none());
     }
 
     fn connection(owners: &[(&str, &str)]) -> Secret {

@@ -141,8 +141,13 @@ fn report(
     step: RestoreStep,
     job_output: Option<&str>,
 ) -> RestoreReport {
-    let (cluster, database) = from.source(&shard.spec.cluster, &shard.spec.database);
-    let source = format!("database \"{database}\" of cluster \"{cluster}\"");
+    let names = source_names(shard, from);
+    let part = if names.is_default() {
+        String::new()
+    } else {
+        format!("shard {}/{} of ", names.table_group, names.shard)
+    };
+    let source = format!("{part}database \"{}\" of cluster \"{}\"", names.database, names.cluster);
     let ended = |status: bool, reason, message: String| RestoreReport {
         condition: Some(ConditionState::new(RESTORED, status, reason, message)),
         trouble: None,
@@ -222,16 +227,23 @@ fn has_data(shard: &MultiShard, cx: &Context) -> bool {
             .any(|kind| cx.objects.labeled(namespace, kind, &labels).iter().any(is_of_instance))
 }
 
+/// The shard from whose backups a shard is restored.
+fn source_names<'a>(shard: &'a MultiShard, from: &'a RestoreFrom) -> names::Shard<'a> {
+    let (cluster, database) = from.source(&shard.spec.cluster, &shard.spec.database);
+    let range = from.shard.as_deref().unwrap_or(&shard.spec.shard);
+    names::Shard { cluster, database, table_group: &shard.spec.table_group, shard: range }
+}
+
+/// The location of the backups of an existing source. A shard that cannot serve has none: the prefix in its spec is that
+/// of another shard.
+fn repository_of(source: &MultiShard) -> Option<Repository> {
+    source.spec.can_serve().then(|| Repository::of(&source.spec))
+}
+
 /// The location of the source's backups: from `restoreFrom`, from the MultiShard of the source, or the volume that
 /// such a shard had.
 fn source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Repository> {
-    let (cluster, database) = from.source(&shard.spec.cluster, &shard.spec.database);
-    let names = names::Shard {
-        cluster,
-        database,
-        table_group: &shard.spec.table_group,
-        shard: from.shard.as_deref().unwrap_or(&shard.spec.shard),
-    };
+    let names = source_names(shard, from);
     if let Some(repository) = &from.repository {
         let bucket = repository.s3.clone();
         let bucket = bucket.map(|s3| Repository::Bucket { prefix: s3.shard_prefix(&names), s3 });
@@ -245,10 +257,10 @@ fn source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Reposi
     let live = cx.stores.shards.find(|other| {
         other.namespace().as_deref() == Some(namespace)
             && other.name_any() == name
-            && other.spec.cluster == cluster
+            && other.spec.cluster == names.cluster
     });
     if let Some(live) = live {
-        return Some(Repository::of(&live.spec));
+        return repository_of(&live);
     }
     let claim = names.backup();
     let exists = cx.objects.get(&ObjectKey::new("PersistentVolumeClaim", namespace, &claim)).is_some();
@@ -331,6 +343,29 @@ mod tests {
             let situation = RestoreSituation { is_restored, job, ..RestoreSituation::default() };
             let now = at + SignedDuration::from_hours(hours);
             assert_eq!(situation.is_log_old(now), expected, "{situation:?} after {hours} h");
+        }
+    }
+
+    #[test]
+    fn no_two_shards_are_restored_from_the_same_prefix() {
+        let text = include_str!("../../tests/samples/tablegroups-cluster.yaml");
+        let mut cluster: v1alpha1::MultigresCluster = serde_saphyr::from_str(text).unwrap();
+        cluster.spec.backup = serde_json::from_value(json!({"s3": {"bucket": "b", "region": "r"}})).unwrap();
+        for (default_database, expected) in [
+            (
+                Some("production_db"),
+                [Some(""), Some("/shards/orders_tg/0-80"), Some("/shards/orders_tg/80-inf")],
+            ),
+            (None, [Some(""), None, None]),
+        ] {
+            cluster.spec.databases.as_mut().unwrap().default_database = default_database.map(str::to_owned);
+            let prefix = |shard: MultiShard| match repository_of(&shard)? {
+                Repository::Bucket { prefix, .. } => Some(prefix),
+                volume @ Repository::Volume { .. } => panic!("{volume:?}"),
+            };
+            let prefixes: Vec<_> = multigres_crds::resolve::shards(&cluster).map(prefix).collect();
+            let full = |end: &str| format!("example-sharded-cluster/production_db{end}");
+            assert_eq!(prefixes, expected.map(|end| end.map(full)));
         }
     }
 

@@ -23,7 +23,11 @@ use crate::status::Trouble;
 
 const SUPERUSER: &str = "postgres";
 /// Query for the verifier of the superuser's password.
-const VERIFIER: &str = "select rolpassword from pg_authid where rolname = 'postgres'";
+const VERIFIER: &str =
+    "select rolpassword from pg_catalog.pg_authid where rolname operator(pg_catalog.=) 'postgres'";
+/// Why a password is refused that is not usable.
+const UNUSABLE: &str = "Standbys cannot log in to their primary with a password that has a colon, a backslash, a line break \
+                        or a null character. Choose another one.";
 
 /// True if a primary serves, so that the password in PostgreSQL can be checked and changed.
 pub fn is_possible(shard: &MultiShard) -> bool {
@@ -67,6 +71,22 @@ pub async fn apply(
     Ok(Some(true))
 }
 
+/// Sets the right password again if somebody has changed it in PostgreSQL. The pods still have it, so none is replaced.
+/// After a failure, the next check tries again.
+pub async fn revert_manual_change(shard: &MultiShard, cx: &Context) {
+    if cx.passwords.begin_check(shard.uid_str(), shard.metadata.generation)
+        && let Ok(Some(verifier)) = topology::execute(shard, cx, VERIFIER.to_owned()).await
+        && let Some(password) = cx.passwords.contradicting(shard.uid_str(), &verifier)
+        && topology::execute(shard, cx, set_password(SUPERUSER, &password)).await.is_ok()
+    {
+        let note = format!(
+            "The password of {SUPERUSER} was changed in PostgreSQL and reverted; to change it, edit Secret {}",
+            shard.spec.password.secret_key_ref.name
+        );
+        cx.events.warning(&shard.object_ref(&()), EventReason::PasswordChanged, note).await;
+    }
+}
+
 async fn change(shard: &MultiShard, cx: &Context, secret: &Secret, password: &str) -> Result<(), Trouble> {
     let access = topology::of_shard(shard, cx).await?;
     cx.topology.open_connections(&access, &shard.spec).await;
@@ -87,15 +107,18 @@ async fn check(shard: &MultiShard, cx: &Context, password: &str) -> Result<(), T
         Err(Trouble { reason: Reason::PasswordMismatch, message, lasting })
     };
     if !is_usable(password) {
-        return trouble(
-            "Standbys cannot log in to their primary with a password that has a colon, a backslash, a line break or a null \
-             character. Choose another one.",
-            true,
-        );
+        return trouble(UNUSABLE, true);
     }
     let Some(wait) = rollout::obstacle(shard, cx).await else { return Ok(()) };
     let why = format!("PostgreSQL gets the new password once all pods can be replaced: {}", wait.message);
     trouble(&why, wait.reason == Reason::AwaitingQuorum)
+}
+
+/// The problem with a password that a shard without a primary cannot start with.
+pub fn unusable(shard: &MultiShard, password: &str) -> Option<Trouble> {
+    let SecretKeyReference { name, key } = &shard.spec.password.secret_key_ref;
+    let message = || format!("Key {key} of Secret {name} cannot be used. {UNUSABLE}");
+    (!is_usable(password)).then(|| Trouble::lasting(Reason::SecretUnavailable, message()))
 }
 
 /// True if standbys can log in to their primary with a password. Multipooler v0.1.0 writes it to a password file

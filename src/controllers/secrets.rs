@@ -3,18 +3,20 @@
 //! Only the metadata of Secrets is watched. Their content is read by name, when the metadata has changed.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::Resource;
-use kube::api::Api;
+use kube::api::{Api, Patch};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use rand::Rng;
 use rand::distr::Alphanumeric;
+use serde_json::json;
 
 use super::context::Context;
 use crate::api_error;
-use crate::apply::{Applied, ApplyError, Cached, OwnerReference};
+use crate::apply::{Applied, ApplyError, Cached, OwnerReference, patch_params};
 use crate::build::Manifest;
 use crate::observe::ObjectKey;
 use crate::reason::Reason;
@@ -52,6 +54,38 @@ pub fn secrets_digest(shard: &MultiShard, cx: &Context, names: &[String]) -> Opt
         cx.objects.get(&ObjectKey::new("Secret", namespace, name))?.content.hash(&mut hasher);
     }
     Some(hasher.finish())
+}
+
+/// The other shards of a shard's database.
+pub fn other_shards(shard: &MultiShard, cx: &Context) -> Vec<Arc<MultiShard>> {
+    let mut shards = cx.stores.shards.state();
+    shards.retain(|other| {
+        (other.namespace_str(), &other.spec.cluster, &other.spec.database)
+            == (shard.namespace_str(), &shard.spec.cluster, &shard.spec.database)
+            && other.metadata.name != shard.metadata.name
+    });
+    shards
+}
+
+/// Creates or updates a connection Secret. In a cluster without units, it belongs to the first shard of its database.
+/// So it is taken over from a shard that no longer writes it.
+pub async fn publish(shard: &MultiShard, cx: &Context, manifest: &Manifest) -> Option<Trouble> {
+    let has_stopped = |other: &MultiShard| {
+        other.spec.database_record.is_none()
+            || other.spec.published_as().connection() != shard.spec.published_as().connection()
+    };
+    if let Some(former) = cx.objects.get(&manifest.key()).and_then(|seen| seen.owner)
+        && former.uid != shard.uid_str()
+        && other_shards(shard, cx).iter().any(|other| former.uid == other.uid_str() && has_stopped(other))
+    {
+        let patch =
+            json!({"metadata": {"ownerReferences": [{"$patch": "delete", "uid": former.uid.as_str()}]}});
+        let api: Api<Secret> = Api::namespaced(cx.client.clone(), shard.namespace_str());
+        if let Err(error) = api.patch(&manifest.name, &patch_params(), &Patch::Strategic(patch)).await {
+            return Some(unreadable(&manifest.name, &error));
+        }
+    }
+    ensure_manifest(cx, &OwnerReference::to(shard), manifest).await
 }
 
 /// Creates or updates a Secret.

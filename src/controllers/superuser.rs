@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::child::Prepared;
 use super::context::Context;
 use super::password::{self, PasswordVerdict, StoredPassword, judge};
-use super::secrets::{ensure_manifest, may_exist, random_password, read, secrets_digest, unreadable};
+use super::secrets::{may_exist, other_shards, random_password, read, secrets_digest, unreadable};
 use super::{rotation, volumes};
 use crate::api_error;
 use crate::apply::{ApplyError, OwnerReference, patch_params, post_params};
@@ -24,11 +24,22 @@ use crate::status::Trouble;
 
 /// Ensures that the password of a shard exists, and the connection Secret if this shard is responsible for it.
 pub async fn ensure(shard: &MultiShard, cx: &Context, owner: &OwnerReference) -> Prepared {
-    if !shard.spec.password.generated {
+    let prepared = if shard.spec.password.generated {
+        apply_generated_password(shard, cx, owner).await
+    } else {
         let mut prepared = apply_user_password(shard, cx, owner).await;
-        prepared.troubles.extend(connection(shard, cx, owner, None).await);
-        return prepared;
+        prepared.troubles.extend(connection(shard, cx, None).await);
+        prepared
+    };
+    if !prepared.may_replace {
+        // Pods may already run with the password of a changed Secret, which must not be reverted.
+        cx.passwords.forget(&owner.uid);
     }
+    prepared
+}
+
+/// Creates, restores or applies the password of the operator's Secret, and copies it to the connection Secret.
+async fn apply_generated_password(shard: &MultiShard, cx: &Context, owner: &OwnerReference) -> Prepared {
     let digest = secrets_digest(shard, cx, &managed_secrets(shard));
     if digest.is_some() && cx.passwords.right_state(&owner.uid) == digest {
         return Prepared::default();
@@ -76,8 +87,12 @@ async fn apply_user_password(shard: &MultiShard, cx: &Context, owner: &OwnerRefe
     if cx.passwords.is_right(&owner.uid, &password) {
         return Prepared::default();
     }
-    let trouble = match rotation::apply(shard, cx, secret, &password, false).await {
-        Ok(None) => return Prepared::default(),
+    let is_new = cx.passwords.is_known(&owner.uid);
+    let trouble = match rotation::apply(shard, cx, secret, &password, is_new).await {
+        Ok(None) => {
+            let unusable = rotation::unusable(shard, &password);
+            return unusable.map_or_else(Prepared::default, |trouble| without_password(shard, cx, trouble));
+        }
         Ok(Some(true)) => {
             cx.passwords.record_right(&owner.uid, &password);
             return Prepared::default();
@@ -96,7 +111,11 @@ async fn execute_verdict(
     owner: &OwnerReference,
 ) -> Prepared {
     match verdict {
-        PasswordVerdict::Right(password) => publish(shard, cx, owner, &password).await,
+        PasswordVerdict::Right(password) => match rotation::unusable(shard, &password) {
+            // A user has created the Secret in advance.
+            Some(trouble) if !rotation::is_possible(shard) => without_password(shard, cx, trouble),
+            _ => publish(shard, cx, &password).await,
+        },
         PasswordVerdict::Create => match create(shard, cx, owner, &random_password()).await {
             Ok(password) => remember_and_publish(shard, cx, owner, &password).await,
             Err(trouble) => Prepared { troubles: vec![trouble], may_start: false, may_replace: false },
@@ -111,7 +130,7 @@ async fn execute_verdict(
         PasswordVerdict::Changed(former) => {
             let mut troubles = vec![refusal.unwrap_or_else(|| password_changed(shard))];
             if let Some(former) = former {
-                troubles.extend(connection(shard, cx, owner, Some(&former)).await);
+                troubles.extend(connection(shard, cx, Some(&former)).await);
             }
             Prepared { troubles, may_start: true, may_replace: false }
         }
@@ -134,11 +153,15 @@ fn without_password(shard: &MultiShard, cx: &Context, trouble: Trouble) -> Prepa
     Prepared { troubles: vec![trouble], may_start: has_started(shard, cx), may_replace: false }
 }
 
-/// True if a shard has a StatefulSet, or its database has pods whose StatefulSet is being recreated.
+/// True if a shard has a StatefulSet, or pods whose StatefulSet is being recreated.
 fn has_started(shard: &MultiShard, cx: &Context) -> bool {
     let controlled = cx.objects.controlled_by(shard.uid_str());
+    let is_own = |pod: &Observed| {
+        pod.has_label(labels::TABLE_GROUP, &shard.spec.table_group)
+            && pod.has_label(labels::SHARD, &shard.spec.shard)
+    };
     controlled.iter().any(|(key, _)| key.kind == "StatefulSet")
-        || of_database(shard, cx, "Pod").iter().any(|pod| pod.owner.is_none() && !pod.deleting)
+        || of_database(shard, cx, "Pod").iter().any(|pod| is_own(pod) && pod.owner.is_none() && !pod.deleting)
 }
 
 /// Explains why a database with volumes gets no new password.
@@ -175,24 +198,19 @@ async fn remember_and_publish(
     password: &str,
 ) -> Prepared {
     cx.passwords.record_right(&owner.uid, password);
-    publish(shard, cx, owner, password).await
+    publish(shard, cx, password).await
 }
 
 /// Writes the password to the connection Secret.
-async fn publish(shard: &MultiShard, cx: &Context, owner: &OwnerReference, password: &str) -> Prepared {
-    let trouble = connection(shard, cx, owner, Some(password)).await;
+async fn publish(shard: &MultiShard, cx: &Context, password: &str) -> Prepared {
+    let trouble = connection(shard, cx, Some(password)).await;
     Prepared { troubles: trouble.into_iter().collect(), ..Prepared::default() }
 }
 
 /// Ensures that the connection Secret exists, if this shard is responsible for it.
-async fn connection(
-    shard: &MultiShard,
-    cx: &Context,
-    owner: &OwnerReference,
-    password: Option<&str>,
-) -> Option<Trouble> {
+async fn connection(shard: &MultiShard, cx: &Context, password: Option<&str>) -> Option<Trouble> {
     let record = shard.spec.database_record.as_ref()?;
-    ensure_manifest(cx, owner, &secrets::connection(shard, record, password)).await
+    super::secrets::publish(shard, cx, &secrets::connection(shard, record, password)).await
 }
 
 async fn publish_restored(shard: &MultiShard, cx: &Context) {
@@ -328,14 +346,9 @@ fn of_database(shard: &MultiShard, cx: &Context, kind: &str) -> Vec<Observed> {
 /// edit or a restore.
 async fn has_unlabeled_volumes(shard: &MultiShard, cx: &Context) -> Result<bool, Trouble> {
     let namespace = shard.namespace_str();
-    let is_of_database = |other: &&MultiShard| {
-        other.namespace_str() == namespace
-            && (&other.spec.cluster, &other.spec.database) == (&shard.spec.cluster, &shard.spec.database)
-    };
-    let state = cx.stores.shards.state();
-    let others = state.iter().map(AsRef::as_ref).filter(is_of_database);
-    let manifests: Vec<Manifest> =
-        others.chain([shard]).flat_map(|shard| shard.build(&cx.environment)).collect();
+    let others = other_shards(shard, cx);
+    let shards = others.iter().map(AsRef::as_ref).chain([shard]);
+    let manifests: Vec<Manifest> = shards.flat_map(|shard| shard.build(&cx.environment)).collect();
     let api: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), namespace);
     let found = api.list_metadata(&ListParams::default()).await;
     let found = found.map_err(|error| unreachable("the volume claims", &error))?;

@@ -3,24 +3,26 @@
 set local search_path = pg_catalog, pg_temp;
 do $$
 declare
-  name text;
-  place text;
+  name pg_catalog.text;
+  place pg_catalog.text;
 begin
   foreach name in array array['multigres_owner', 'multigres_read_write', 'multigres_read_only'] loop
-    if to_regrole(name) is null then
-      execute format('create role %I', name);
+    if pg_catalog.to_regrole(name) is null then
+      execute pg_catalog.format('create role %I', name);
     end if;
   end loop;
-  execute format('alter database %I owner to multigres_owner', current_database());
+  execute pg_catalog.format('alter database %I owner to multigres_owner', pg_catalog.current_database());
   for place in
-    select quote_ident(nspname) from pg_namespace
-    where nspname !~ '^pg_' and nspname not in ('information_schema', 'multigres')
+    select pg_catalog.quote_ident(nspname) from pg_catalog.pg_namespace
+    where nspname !~ '^pg_' and nspname not in ('information_schema', 'multigres', 'multigres_shard')
   loop
-    execute format('grant usage on schema %s to multigres_read_only', place);
-    execute format('grant create on schema %s to multigres_owner', place);
-    execute format('grant select on all tables in schema %s to multigres_read_only', place);
-    execute format('grant insert, update, delete, truncate on all tables in schema %s to multigres_read_write', place);
-    execute format('grant usage, select, update on all sequences in schema %s to multigres_read_write', place);
+    execute pg_catalog.format('grant usage on schema %s to multigres_read_only', place);
+    execute pg_catalog.format('grant create on schema %s to multigres_owner', place);
+    execute pg_catalog.format('grant select on all tables in schema %s to multigres_read_only', place);
+    execute pg_catalog.format(
+      'grant insert, update, delete, truncate on all tables in schema %s to multigres_read_write', place);
+    execute pg_catalog.format(
+      'grant usage, select, update on all sequences in schema %s to multigres_read_write', place);
   end loop;
 end
 $$;

@@ -38,9 +38,18 @@ pub struct FoundRole {
     /// Comment on it.
     pub comment: Option<String>,
     /// Roles that it is a member of.
-    pub groups: Vec<String>,
+    pub memberships: Vec<Membership>,
     /// Number of its connections.
     pub sessions: i64,
+}
+
+/// The membership of a role in a group.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+pub struct Membership {
+    /// Name of the group.
+    pub group: String,
+    /// The role that has granted it, if it still exists. Since PostgreSQL 16, each grant must be revoked separately.
+    pub grantor: Option<String>,
 }
 
 /// A role that can log in, according to the spec.
@@ -52,7 +61,7 @@ pub struct WantedRole<'a> {
     pub member_of: &'static str,
     /// Maximum number of its connections.
     pub connection_limit: Option<i32>,
-    /// Its password. None if it is not known now, so that the role stays as it is.
+    /// Its password. None if it is not known now, so that only the access of an existing role changes.
     pub password: Option<String>,
 }
 
@@ -74,6 +83,8 @@ impl<'a> WantedRole<'a> {
 pub struct RolePlan {
     /// The statements, which belong to one transaction.
     pub statements: Vec<String>,
+    /// Statements that end sessions with former rights. They follow the commit, or new sessions could get these rights.
+    pub afterwards: Vec<String>,
     /// Descriptions of the changes, for people.
     pub changes: Vec<String>,
     /// Names of roles that are superusers, and therefore not changed.
@@ -92,8 +103,8 @@ pub fn plan(wanted: &[WantedRole<'_>], found: &[FoundRole]) -> RolePlan {
         let before = found.iter().find(|found| found.name == role.name);
         match (before, &role.password) {
             (Some(before), _) if before.superuser => plan.refused.push(role.name.to_owned()),
-            (_, Some(password)) => plan.adjust(role, password, before),
-            (_, None) => {}
+            (_, None) if !before.is_some_and(FoundRole::is_managed) => {}
+            _ => plan.adjust(role, before),
         }
     }
     let is_wanted = |name: &str| wanted.iter().any(|wanted| wanted.name == name);
@@ -104,8 +115,16 @@ pub fn plan(wanted: &[WantedRole<'_>], found: &[FoundRole]) -> RolePlan {
 }
 
 impl RolePlan {
+    /// All statements as one request, with further ones for its transaction. So the sessions end even if the operator
+    /// stops right after the commit.
+    pub fn request(&self, further: &str) -> String {
+        let commit = (!self.afterwards.is_empty()).then_some("commit");
+        let statements = self.statements.iter().map(String::as_str).chain([further]).chain(commit);
+        statements.chain(self.afterwards.iter().map(String::as_str)).collect::<Vec<_>>().join(";\n")
+    }
+
     /// Makes a role match the spec, and creates it if it does not exist.
-    fn adjust(&mut self, role: &WantedRole<'_>, password: &str, before: Option<&FoundRole>) {
+    fn adjust(&mut self, role: &WantedRole<'_>, before: Option<&FoundRole>) {
         let (name, planned) = (escape_identifier(role.name), self.statements.len());
         let mut run = |statement: String| self.statements.push(statement);
         let created = FoundRole::default();
@@ -117,26 +136,18 @@ impl RolePlan {
             run(format!("comment on role {name} is {}", escape_literal(MANAGED)));
         }
         let limit = role.connection_limit.unwrap_or(-1);
-        if !found.login || found.limit != limit {
-            run(format!("alter role {name} login connection limit {limit}"));
-        }
-        if !found.verifier.as_ref().is_some_and(|verifier| is_verifier_of(verifier, password)) {
-            run(set_password(role.name, password));
+        if let Some(password) = &role.password {
+            if !found.login || found.limit != limit {
+                run(format!("alter role {name} login connection limit {limit}"));
+            }
+            if !found.verifier.as_ref().is_some_and(|verifier| is_verifier_of(verifier, password)) {
+                run(set_password(role.name, password));
+            }
         }
         let group = role.member_of;
-        let is_member = |group: &str| found.groups.iter().any(|found| found == group);
-        let mut others = GROUPS.into_iter().filter(|&other| other != group && is_member(other)).peekable();
-        if !is_member(group) || others.peek().is_some() {
-            others.for_each(|other| run(format!("revoke {other} from {name}")));
-            run(format!("grant {group} to {name}"));
-            // Objects that a role with the access `owner` creates belong to the group. The role's existing objects
-            // must belong to it too, or the role could not change them.
-            let is_owner = group == OWNER;
-            if is_owner && before.is_some() {
-                run(format!("reassign owned by {name} to {group}"));
-            }
-            let creator = if is_owner { group } else { "none" };
-            run(format!("alter role {name} set role to {creator}"));
+        let has_other_access = GROUPS.into_iter().any(|other| other != group && found.is_member_of(other));
+        if !found.is_managed() || !found.is_member_of(group) || has_other_access {
+            self.assign(role, before);
         }
         if self.statements.len() > planned {
             let done = if before.is_none() { "created" } else { "changed" };
@@ -144,17 +155,43 @@ impl RolePlan {
         }
     }
 
-    /// Prevents logins of a role. Once this is done, the next plan ends its sessions. Nothing is dropped.
+    /// Makes a group the only source of a role's rights, apart from its own objects and grants. An existing role loses
+    /// its attributes, its other groups and its sessions.
+    fn assign(&mut self, role: &WantedRole<'_>, before: Option<&FoundRole>) {
+        let (name, group) = (escape_identifier(role.name), role.member_of);
+        let mut run = |statement: String| self.statements.push(statement);
+        if let Some(before) = before {
+            run(format!("alter role {name} nocreatedb nocreaterole noreplication nobypassrls inherit"));
+            for Membership { group, grantor } in &before.memberships {
+                let by =
+                    grantor.as_deref().map(|grantor| format!(" granted by {}", escape_identifier(grantor)));
+                run(format!(
+                    "revoke {} from {name}{} cascade",
+                    escape_identifier(group),
+                    by.unwrap_or_default()
+                ));
+            }
+            // Objects of an owner belong to the group. Otherwise, a new owner could not change its existing ones, and
+            // a former owner still could.
+            if group == OWNER || before.is_member_of(OWNER) {
+                run(format!("reassign owned by {name} to {OWNER}"));
+            }
+            self.afterwards.push(end_sessions(role.name));
+        }
+        run(format!("grant {group} to {name}"));
+        let creator = if group == OWNER { group } else { "none" };
+        run(format!("alter role {name} set role to {creator}"));
+    }
+
+    /// Prevents logins of a role, and ends its sessions. Nothing is dropped.
     fn lock(&mut self, role: &FoundRole) {
         let name = escape_identifier(&role.name);
         if role.login {
             self.statements.push(format!("alter role {name} nologin"));
+            self.afterwards.push(end_sessions(&role.name));
             self.changes.push(format!("locked role {name}"));
         } else if role.sessions > 0 {
-            let name = escape_literal(&role.name);
-            let sessions = format!("from pg_stat_activity where usename = {name}");
-            let end = "select pg_catalog.count(pg_catalog.pg_terminate_backend(pid))";
-            self.statements.push(format!("{end} {sessions}"));
+            self.statements.push(end_sessions(&role.name));
         }
     }
 }
@@ -163,6 +200,18 @@ impl FoundRole {
     fn is_managed(&self) -> bool {
         self.comment.as_deref() == Some(MANAGED)
     }
+
+    fn is_member_of(&self, group: &str) -> bool {
+        self.memberships.iter().any(|membership| membership.group == group)
+    }
+}
+
+fn end_sessions(role: &str) -> String {
+    format!(
+        "select pg_catalog.count(pg_catalog.pg_terminate_backend(pid)) from pg_catalog.pg_stat_activity \
+         where usename operator(pg_catalog.=) {}",
+        escape_literal(role)
+    )
 }
 
 /// The statement that sets the password of a role.

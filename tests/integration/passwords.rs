@@ -186,3 +186,79 @@ async fn an_immutable_connection_secret_blocks_nothing_else() {
     scale_up(&namespace).await;
     is_reconciled(&namespace).await;
 }
+
+/// Standbys could never log in with such a password, and data that was initialized with it would never accept writes.
+#[tokio::test]
+async fn an_unusable_first_password_is_reported_before_any_volume() {
+    let own = "        passwordSecretRef: {name: own, key: password}\n        pools:\n";
+    for (purpose, secret, manifest) in [
+        ("password-own", "own", SMALL.replace("        pools:\n", own)),
+        ("password-prepared", PASSWORD, SMALL.to_owned()),
+    ] {
+        let namespace = Installation::shared().await.namespace(purpose).await;
+        namespace.must(&["create", "secret", "generic", secret, "--from-literal=password=a:b"]).await;
+        if secret == PASSWORD {
+            namespace.must(&["label", "secret", secret, "multigres.com/cluster=small"]).await;
+        }
+        namespace.apply(&manifest).await.unwrap();
+        let stalled = until_stalled(&namespace, "SecretUnavailable").await;
+        assert!(stalled["status"].to_string().contains("a colon"), "{stalled}");
+        assert_eq!(namespace.get("statefulset", SET).await, None);
+        namespace.must(&["patch", "secret", secret, "-p", r#"{"stringData":{"password":"a-b"}}"#]).await;
+        converged(&namespace, "small").await;
+    }
+}
+
+/// The cluster with these table groups, each of one shard.
+fn with_groups(groups: &[&str]) -> Value {
+    let volume = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "2Gi"}}});
+    let pool = json!({"type": "replica", "cell": "a", "replicas": 3, "dataVolumeClaimTemplate": volume});
+    let group = |name: &&str| json!({"name": name, "partitioning": {"shards": 1}, "shardTemplate": {"pools": [pool]}});
+    let mut cluster: Value = serde_saphyr::from_str(SMALL).unwrap();
+    cluster["spec"]["databases"]["templates"][0]["spec"] =
+        json!({"tableGroups": groups.iter().map(group).collect::<Vec<_>>()});
+    cluster
+}
+
+#[tokio::test]
+async fn a_later_shard_gets_the_password_and_can_restore_it() {
+    const LATER: &str = "small-app-orders-0-inf-connection";
+    let namespace = Installation::shared().await.namespace("password-shards").await;
+    namespace.apply(&with_groups(&["default"]).to_string()).await.unwrap();
+    converged(&namespace, "small").await;
+    let before = data(&namespace, PASSWORD).await.unwrap();
+    namespace.apply(&with_groups(&["default", "orders"]).to_string()).await.unwrap();
+    let has_password = |secret: &Value| secret["data"]["password"] == before["password"];
+    namespace.until("secret", LATER, "has the password", has_password).await;
+
+    // Only the later shard still knows the password.
+    namespace
+        .must(&["patch", "secret", CONNECTION, "-p", r#"{"data":{"password":"d3Jvbmc="},"immutable":true}"#])
+        .await;
+    namespace.must(&["delete", "secret", PASSWORD]).await;
+    assert_eq!(namespace.until("secret", PASSWORD, "is there again", |_| true).await["data"], before);
+}
+
+/// Without units, the first shard of a database writes its connection Secret, whatever its table group.
+#[tokio::test]
+async fn the_default_shard_takes_over_the_connection_secret() {
+    let namespace = Installation::shared().await.namespace("password-units").await;
+    namespace.opt_out(true).await;
+    let mut cluster = with_groups(&["orders", "default"]);
+    let owned_by = |shard: &'static str| {
+        move |secret: &Value| {
+            let owners = &secret["metadata"]["ownerReferences"];
+            owners[0]["name"] == shard && owners[1].is_null()
+        }
+    };
+    namespace.apply(&cluster.to_string()).await.unwrap();
+    let before =
+        namespace.until("secret", CONNECTION, "of the first shard", owned_by("small-app-orders-0-inf")).await;
+    cluster["spec"]["databases"]["defaultDatabase"] = "app".into();
+    namespace.apply(&cluster.to_string()).await.unwrap();
+    let after = namespace.until("secret", CONNECTION, "of the default shard", owned_by(SHARD)).await;
+    assert_eq!((&after["metadata"]["uid"], &after["data"]), (&before["metadata"]["uid"], &before["data"]));
+    let own = namespace.until("secret", "small-app-orders-0-inf-connection", "exists", |_| true).await;
+    assert_eq!(own["data"]["password"], before["data"]["password"]);
+    reports_no_problem(&namespace).await;
+}

@@ -114,6 +114,7 @@ fn the_restore_target_becomes_options_of_pgbackrest() {
         ),
         (json!({"lsn": "0/3000000"}), &["--type=lsn", "--target=0/3000000", "--target-action=promote"]),
         (json!({"name": "noon"}), &["--type=name", "--target=noon", "--target-action=promote"]),
+        (json!({"name": r"bob's \n"}), &["--type=name", r"--target=bob''s \\n", "--target-action=promote"]),
         (json!({"name": "$(A) $$"}), &["--type=name", "--target=$$(A) $$$$", "--target-action=promote"]),
         (
             json!({"backup": "20261130-020003F"}),

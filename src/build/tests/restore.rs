@@ -20,7 +20,13 @@ esac"#;
 
 /// Replaces psql. Returns the number of backups that the script has taken, or of other ones. Fails unless the
 /// search path excludes functions that users of the source have created.
-const PSQL: &str = r#"[ "$PGOPTIONS" = '-c search_path=pg_catalog' ] || exit 9
+const PSQL: &str = r#"case $PGOPTIONS in '-c search_path=pg_catalog,pg_temp -c role=none '*) ;; *) exit 9 ;; esac
+case $* in
+*'\password postgres') cat >typed ;;
+*same=*) ;;
+*pg_is_in_recovery*) echo f ;;
+*) { echo "$*"; case $* in *--command=*) ;; *) cat ;; esac; } >>sent ;;
+esac
 case $* in
 *same=true*) [ ! -f made ] && echo 0 || echo 1 ;;
 *same=false*) cat others ;;
@@ -37,6 +43,10 @@ struct Ended {
     asked: String,
     /// Arguments of `pg_ctl`.
     controlled: String,
+    /// Arguments and statements of psql.
+    sent: String,
+    /// Answers to psql's question for a password.
+    typed: String,
     last_words: String,
 }
 
@@ -66,7 +76,12 @@ fn run(arguments: &[&str], files: &[(&str, &str)]) -> Ended {
         .args(["-c", &script, "restore"])
         .args(arguments)
         .envs(settings)
-        .env("LAST_WORDS", at("words"))
+        .envs([("DATABASE", "orders"), ("SETTINGS_OF_SUPERUSER", "do 'settings'")])
+        .envs([
+            ("LAST_WORDS", at("words")),
+            ("POSTGRES_PASSWORD_FILE", at("password")),
+            ("PG_HBA", at("info")),
+        ])
         .output()
         .unwrap();
     let read = |name: &str| fs::read_to_string(at(name)).unwrap_or_default();
@@ -74,6 +89,8 @@ fn run(arguments: &[&str], files: &[(&str, &str)]) -> Ended {
         code: ended.status.code(),
         asked: read("asked"),
         controlled: read("controlled"),
+        sent: read("sent"),
+        typed: read("typed"),
         last_words: read("words"),
     }
 }
@@ -130,6 +147,36 @@ fn a_restore_fails_if_postgresql_exits_during_the_recovery() {
         let ended = run(&["data", "--type=lsn"], &[("crashed", &log)]);
         assert_eq!(ended.code, Some(1), "{log}");
         assert_eq!(ended.last_words.trim(), format!("restore the backup: {expected}"));
+    }
+}
+
+#[test]
+fn the_password_is_in_no_statement() {
+    let done = ["data/restore/recover.done", "data/restore/rename.done", "data/restore/forget.done"];
+    let files = [&done.map(|mark| (mark, ""))[..], &[("password", "it's %s \\c\r\n")]].concat();
+    let ended = run(&["data"], &files);
+    assert_eq!(
+        (ended.code, ended.typed.as_str()),
+        (Some(0), "it's %s \\c\nit's %s \\c\n"),
+        "{}",
+        ended.last_words
+    );
+    assert!(
+        !ended.sent.to_lowercase().contains("password") && !ended.sent.contains("it's"),
+        "{}",
+        ended.sent
+    );
+    assert!(ended.sent.contains("--dbname=orders --command=do 'settings'"), "{}", ended.sent);
+}
+
+#[test]
+fn the_name_of_a_restore_point_is_not_taken_for_an_error() {
+    for name in ["invalid rows", "an ERROR: [1]"] {
+        let log = format!(
+            "14:03:00 [40] LOG:  starting point-in-time recovery to \"{name}\"\n14:03:01 [40] FATAL:  no \\c file\n"
+        );
+        let ended = run(&["data", "--type=lsn"], &[("crashed", &log)]);
+        assert_eq!(ended.last_words, "restore the backup: no \\c file\n", "{name}");
     }
 }
 

@@ -4,6 +4,10 @@ fn role(name: &str, access: RoleAccess) -> DatabaseRole {
     DatabaseRole { name: name.to_owned(), access, ..DatabaseRole::default() }
 }
 
+fn membership(group: &str) -> Membership {
+    Membership { group: group.to_owned(), grantor: None }
+}
+
 /// A managed role that matches its spec, with the password `secret`.
 fn found(name: &str, group: &str) -> FoundRole {
     FoundRole {
@@ -12,7 +16,7 @@ fn found(name: &str, group: &str) -> FoundRole {
         limit: -1,
         verifier: Some(scram_sha_256(b"secret")),
         comment: Some(MANAGED.to_owned()),
-        groups: vec![group.to_owned()],
+        memberships: vec![membership(group)],
         ..FoundRole::default()
     }
 }
@@ -56,13 +60,12 @@ fn a_new_role_is_created_with_all_its_settings() {
 
 #[test]
 fn only_differing_settings_are_changed() {
-    use RoleAccess::{Owner, ReadOnly, ReadWrite};
+    use RoleAccess::ReadWrite;
     let app = |edit: fn(&mut FoundRole)| {
         let mut app = found("app", "multigres_read_write");
         edit(&mut app);
         with_groups(&[app])
     };
-    let granted = "alter role \"app\" set role to none";
     for (access, password, found, expected) in [
         (ReadWrite, Some("secret"), app(|_| {}), &[][..]),
         (ReadWrite, Some("other"), app(|_| {}), &["alter role \"app\" password "]),
@@ -74,40 +77,56 @@ fn only_differing_settings_are_changed() {
             app(|app| app.login = false),
             &["alter role \"app\" login connection limit -1"],
         ),
-        (
-            ReadWrite,
-            Some("secret"),
-            app(|app| app.comment = None),
-            &["comment on role \"app\" is 'managed by multigres-operator'"],
-        ),
-        (
-            ReadOnly,
-            Some("secret"),
-            app(|app| app.groups.push("team".to_owned())),
-            &["revoke multigres_read_write from \"app\"", "grant multigres_read_only to \"app\"", granted],
-        ),
-        (
-            ReadWrite,
-            Some("secret"),
-            app(|app| app.groups.clear()),
-            &["grant multigres_read_write to \"app\"", granted],
-        ),
-        (
-            Owner,
-            Some("secret"),
-            app(|_| {}),
-            &[
-                "revoke multigres_read_write from \"app\"",
-                "grant multigres_owner to \"app\"",
-                "reassign owned by \"app\" to multigres_owner",
-                "alter role \"app\" set role to multigres_owner",
-            ],
-        ),
+        // A superuser has granted this since.
+        (ReadWrite, Some("secret"), app(|app| app.memberships.push(membership("team"))), &[]),
     ] {
         let plan = planned(&role("app", access), password, &found);
         assert_eq!(plan.statements, expected, "{access:?} {password:?} {found:?}");
         assert_eq!(plan.changes.is_empty(), expected.is_empty());
+        assert_eq!(plan.request("further"), [expected, &["further"]].concat().join(";\n"));
     }
+}
+
+#[test]
+fn a_role_with_another_access_loses_its_rights_and_sessions() {
+    const OWNED: &str = "reassign owned by \"app\" to multigres_owner";
+    let accesses = [RoleAccess::Owner, RoleAccess::ReadWrite, RoleAccess::ReadOnly];
+    for (before, after) in accesses.into_iter().flat_map(|before| accesses.map(|after| (before, after))) {
+        let plan = planned(&role("app", after), Some("secret"), &with_groups(&[found("app", group(before))]));
+        if before == after {
+            assert_eq!(plan, RolePlan::default());
+            continue;
+        }
+        // The Secret of a leaked password may have been deleted.
+        assert_eq!(planned(&role("app", after), None, &with_groups(&[found("app", group(before))])), plan);
+        let request = plan.request("further");
+        let (transaction, afterwards) = request.split_once("further;\ncommit;\n").unwrap();
+        assert_eq!(afterwards, end_sessions("app"));
+        assert!(
+            transaction.contains(&format!("revoke \"{}\" from \"app\" cascade", group(before))),
+            "{request}"
+        );
+        assert!(transaction.contains(&format!("grant {} to \"app\"", group(after))), "{request}");
+        assert_eq!(transaction.contains(OWNED), [before, after].contains(&RoleAccess::Owner), "{request}");
+        assert_eq!(transaction.contains("set role to none"), after != RoleAccess::Owner, "{request}");
+    }
+}
+
+#[test]
+fn a_role_that_is_taken_over_loses_its_attributes_and_groups() {
+    let mut app = FoundRole { comment: None, ..found("app", "multigres_read_only") };
+    app.memberships.push(Membership { group: "a\"team".to_owned(), grantor: Some("Boss".to_owned()) });
+    let plan = planned(&role("app", RoleAccess::ReadOnly), Some("secret"), &with_groups(&[app]));
+    let expected = [
+        "comment on role \"app\" is 'managed by multigres-operator'",
+        "alter role \"app\" nocreatedb nocreaterole noreplication nobypassrls inherit",
+        "revoke \"multigres_read_only\" from \"app\" cascade",
+        "revoke \"a\"\"team\" from \"app\" granted by \"Boss\" cascade",
+        "grant multigres_read_only to \"app\"",
+        "alter role \"app\" set role to none",
+    ];
+    assert_eq!(plan.statements, expected);
+    assert_eq!(plan.afterwards, [end_sessions("app")]);
 }
 
 /// For the exporter, the groups of applications are not created, because they change the owner of the database.
@@ -144,7 +163,8 @@ fn a_removed_role_is_locked_and_not_dropped() {
         (
             FoundRole { sessions: 2, ..locked.clone() },
             &[
-                "select pg_catalog.count(pg_catalog.pg_terminate_backend(pid)) from pg_stat_activity where usename = 'old'",
+                "select pg_catalog.count(pg_catalog.pg_terminate_backend(pid)) from pg_catalog.pg_stat_activity \
+                 where usename operator(pg_catalog.=) 'old'",
             ],
         ),
         (locked, &[]),
@@ -152,6 +172,7 @@ fn a_removed_role_is_locked_and_not_dropped() {
     ] {
         assert_eq!(plan(&[], &with_groups(&[found])).statements, expected);
     }
+    assert_eq!(plan(&[], &[old()]).afterwards, [end_sessions("old")]);
     // While its password is not known, a role keeps its settings.
     let app = role("app", RoleAccess::Owner);
     assert_eq!(planned(&app, None, &with_groups(&[found("app", "multigres_owner")])), RolePlan::default());
@@ -169,18 +190,4 @@ fn names_and_passwords_are_quoted_in_statements() {
     let statement = set_password("a\"; drop", "p'ass");
     assert!(statement.starts_with("alter role \"a\"\"; drop\" password 'SCRAM-SHA-256$4096:"), "{statement}");
     assert!(!statement.contains("ass'"), "{statement}");
-}
-
-/// An owner may create functions in schema public, which the superuser would otherwise call.
-#[test]
-fn the_superuser_calls_only_functions_of_pg_catalog() {
-    let search = ACCESS.lines().find(|line| !line.starts_with("--")).unwrap();
-    assert_eq!(search, "set local search_path = pg_catalog, pg_temp;");
-    let query = ROLES.lines().filter(|line| !line.starts_with("--")).collect::<Vec<_>>().join(" ");
-    let is_part = |c: char| c.is_alphanumeric() || c == '_' || c == '.';
-    for (before, _) in query.match_indices('(').map(|(at, _)| query.split_at(at)) {
-        let word = before.rsplit(|c: char| !is_part(c)).next().unwrap();
-        let is_syntax = ["", "coalesce", "array", "operator"].contains(&word);
-        assert!(is_syntax || word.starts_with("pg_catalog."), "{word}");
-    }
 }

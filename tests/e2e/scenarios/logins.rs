@@ -52,7 +52,8 @@ pub async fn a_role_writes_while_its_password_changes(bench: &mut Bench) -> anyh
     episode.end(cluster).await
 }
 
-async fn set_roles(cluster: &Cluster, roles: Value) -> anyhow::Result<()> {
+/// Sets the roles of the first database.
+pub async fn set_roles(cluster: &Cluster, roles: Value) -> anyhow::Result<()> {
     let patch = json!([{"op": "add", "path": "/spec/databases/templates/0/spec/roles", "value": roles}]);
     let (name, patch) = (cluster.manifest.cluster, patch.to_string());
     cluster.show(&["patch", "multigrescluster", name, "--type=json", "-p", &patch]).await.map(drop)

@@ -238,7 +238,7 @@ async fn write_steps(cluster: &mut Cluster) -> anyhow::Result<[(&'static str, St
     let position = cluster.local_sql(pod, "select pg_current_wal_insert_lsn()").await?;
     let position = position.split_whitespace().find(|word| word.contains('/')).context("a position")?;
     write(2).await?;
-    cluster.local_sql(pod, "select pg_create_restore_point('before-the-migration')").await?;
+    cluster.local_sql(pod, r"select pg_create_restore_point('bob''s invalid \point')").await?;
     write(3).await?;
     let record = ended(cluster, &request(cluster, BETWEEN, json!({"type": "full"})).await?).await?;
     let backup = part(&record)?.backup_id.context("there is a backup")?;
@@ -246,7 +246,7 @@ async fn write_steps(cluster: &mut Cluster) -> anyhow::Result<[(&'static str, St
     archive(cluster, pod).await?;
     Ok([
         ("by-position", format!("lsn: \"{position}\"")),
-        ("by-name", "name: before-the-migration".to_owned()),
+        ("by-name", r#"name: "bob's invalid \\point""#.to_owned()),
         ("by-backup", format!("backup: {backup}")),
         ("latest", String::new()),
     ])
@@ -343,7 +343,7 @@ async fn commit_rows(cluster: &Cluster) -> anyhow::Result<String> {
 }
 
 /// Waits until all WAL of a primary is archived.
-async fn archive(cluster: &Cluster, pod: &str) -> anyhow::Result<()> {
+pub async fn archive(cluster: &Cluster, pod: &str) -> anyhow::Result<()> {
     let segment = cluster.local_sql(pod, "select pg_walfile_name(pg_switch_wal())").await?;
     let segment = segment.split_whitespace().find(|word| word.len() == 24).context("a segment")?.to_owned();
     let archived = format!("select last_archived_wal >= '{segment}' as archived from pg_stat_archiver");

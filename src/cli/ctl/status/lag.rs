@@ -11,10 +11,12 @@ use multigres_crds::v1alpha1::MultiShard;
 
 use crate::cli::ctl::session::Session;
 use crate::cli::ctl::{kubectl, psql};
+use crate::logins::SEARCH_PATH;
 
 /// The address of each standby, and the bytes of the WAL that it has not applied yet.
-const QUERY: &str = "select host(client_addr), greatest(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn), 0)::bigint \
-                     from pg_stat_replication where replay_lsn is not null";
+const QUERY: &str = "select pg_catalog.host(client_addr), \
+     greatest(pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_lsn(), replay_lsn), 0)::pg_catalog.int8 \
+     from pg_catalog.pg_stat_replication where replay_lsn is not null";
 /// Longest time for an answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Number of primaries that are asked at the same time.
@@ -44,7 +46,8 @@ pub async fn read(
 /// The answer of a primary, or the reason why there is none.
 async fn ask(session: &Session, pod: &str, database: &str) -> Result<String, String> {
     let mut psql = psql::at_primary(session, pod, database, &[]);
-    psql.args(["--no-psqlrc", "--tuples-only", "--no-align", "--command", QUERY]);
+    psql.args(["--no-psqlrc", "--quiet", "--tuples-only", "--no-align", "--command"]);
+    psql.arg(format!("set local search_path = {SEARCH_PATH}; {QUERY}"));
     kubectl::output(psql, ANSWER_TIMEOUT).await
 }
 

@@ -1,0 +1,66 @@
+//! Statements that every shard gets, with or without roles: the settings of the superuser, and the guard of its keys.
+//!
+//! The owner of a database may change the settings with which all sessions in it start, also those of the poolers.
+
+use multigres_crds::resolve::key_bytes;
+use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
+use postgres_protocol::escape::escape_literal;
+use serde_json::{Map, Value};
+
+/// The search path of the operator's own statements. Temporary objects would come first if it did not name them.
+pub const SEARCH_PATH: &str = "pg_catalog, pg_temp";
+
+/// Settings that the superuser does not take from its database, and their values unless they are parameters of the shard.
+const SETTINGS: [(&str, &str); 14] = [
+    // With these, an owner could make poolers run its own code or text, or as another role.
+    ("search_path", "\"$user\", public"),
+    ("standard_conforming_strings", "on"),
+    ("client_encoding", "UTF8"),
+    ("role", "none"),
+    // Poolers could not record elections, or would not wait for a copy of the record.
+    ("default_transaction_read_only", "off"),
+    ("default_transaction_isolation", "read committed"),
+    ("synchronous_commit", "on"),
+    // Poolers could not parse the time of an election.
+    ("DateStyle", "ISO, MDY"),
+    ("TimeZone", "UTC"),
+    // Poolers could not connect, or would lose their statements and connections.
+    ("local_preload_libraries", ""),
+    ("statement_timeout", "0"),
+    ("transaction_timeout", "0"),
+    ("idle_session_timeout", "0"),
+    ("idle_in_transaction_session_timeout", "0"),
+];
+
+/// Statements that give a shard the settings of its superuser and its guard. They write nothing if it has both.
+pub fn protection(shard: &MultiShardSpec) -> String {
+    let statements = [settings_of_superuser(&shard.parameters)].into_iter().chain(guard(shard));
+    statements.collect::<Vec<_>>().join(";\n")
+}
+
+/// Statements that keep the settings of a database from its superuser.
+pub fn settings_of_superuser(parameters: &StringMap) -> String {
+    let value = |(name, default): (&str, &str)| {
+        (name.to_owned(), Value::from(parameters.get(name).map_or(default, String::as_str)))
+    };
+    let settings = Value::Object(SETTINGS.into_iter().map(value).collect::<Map<_, _>>());
+    let block = include_str!("settings.sql").replace(":settings", &escape_literal(&settings.to_string()));
+    format!("set local search_path = {SEARCH_PATH};\ndo {}", escape_literal(&block))
+}
+
+/// The statement for `multigres_shard.owns`. The function runs with the search path of its caller, so even the
+/// operators in its body are qualified.
+fn guard(shard: &MultiShardSpec) -> Option<String> {
+    let bytes = key_bytes(&shard.shard)?;
+    let body = format!(
+        "select pg_catalog.get_byte(pg_catalog.sha256(pg_catalog.convert_to(key, 'UTF8')), 0) \
+         operator(pg_catalog.<@) '[{},{})'::pg_catalog.int4range",
+        bytes.start, bytes.end
+    );
+    let is_needed = !shard.names().is_default();
+    let block = include_str!("guard.sql").replace(":is_needed", &is_needed.to_string());
+    Some(format!("do {}", escape_literal(&block.replace(":body", &escape_literal(&body)))))
+}
+
+#[cfg(test)]
+mod tests;
