@@ -1587,6 +1587,85 @@ spec:
                                   - address
                                   - rootPath
                                   type: object
+                                managedSpec:
+                                  description: An etcd that the operator creates, with the placement of the cell.
+                                  nullable: true
+                                  properties:
+                                    dataVolumeClaimTemplate:
+                                      description: "The volume of each member. Default: 10Gi, `ReadWriteOnce`."
+                                      nullable: true
+                                      properties:
+                                        accessModes:
+                                          description: Access modes of the volume, for example `ReadWriteOnce`.
+                                          items:
+                                            description: Access mode of a volume.
+                                            enum:
+                                            - ReadWriteOnce
+                                            - ReadOnlyMany
+                                            - ReadWriteMany
+                                            - ReadWriteOncePod
+                                            type: string
+                                          maxItems: 4
+                                          type: array
+                                        resources:
+                                          description: The size of the volume.
+                                          properties:
+                                            requests:
+                                              description: Requested amounts.
+                                              properties:
+                                                storage:
+                                                  description: Bytes of storage, for example `100Gi`. It may grow later, never shrink.
+                                                  nullable: true
+                                                  x-kubernetes-int-or-string: true
+                                              type: object
+                                          type: object
+                                        storageClassName:
+                                          description: |-
+                                            The storage class. Default: the default class of the Kubernetes cluster. An empty name asks for a volume
+                                            that an administrator creates. Cannot be changed later.
+                                          maxLength: 253
+                                          nullable: true
+                                          type: string
+                                      type: object
+                                    image:
+                                      description: "Image of etcd. Default: `globalTopoServer.managedSpec.image`."
+                                      maxLength: 512
+                                      minLength: 1
+                                      nullable: true
+                                      type: string
+                                    replicas:
+                                      description: "Members of etcd: 1, 3, 5 or 7. Default: 3. Cannot be changed."
+                                      enum:
+                                      - 1
+                                      - 3
+                                      - 5
+                                      - 7
+                                      format: int32
+                                      maximum: 7.0
+                                      minimum: 1.0
+                                      nullable: true
+                                      type: integer
+                                      x-kubernetes-validations:
+                                      - message: "replicas cannot be changed: changing etcd's membership is not implemented"
+                                        rule: self == oldSelf
+                                    resources:
+                                      description: CPU and memory of each member.
+                                      nullable: true
+                                      properties:
+                                        limits:
+                                          additionalProperties:
+                                            x-kubernetes-int-or-string: true
+                                          description: Amounts that the container may use at most, by resource name; never below the request.
+                                          maxProperties: 32
+                                          type: object
+                                        requests:
+                                          additionalProperties:
+                                            x-kubernetes-int-or-string: true
+                                          description: Amounts that the container is guaranteed, by resource name (`cpu`, `memory`, …).
+                                          maxProperties: 32
+                                          type: object
+                                      type: object
+                                  type: object
                               type: object
                           type: object
                       required:
@@ -1602,6 +1681,13 @@ spec:
                 description: The databases, and the settings that they share.
                 nullable: true
                 properties:
+                  defaultDatabase:
+                    description: |-
+                      The database that the gateways of the cells serve, if its table group `default` has one shard. Every other
+                      shard gets gateways and orchestrators of its own. Default: the first such database. Cannot be changed.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
                   images:
                     description: Images of every database, unless it has its own.
                     nullable: true
@@ -1858,6 +1944,86 @@ spec:
                               - MULTI_CELL_AT_LEAST_2
                               nullable: true
                               type: string
+                            gateway:
+                              description: |-
+                                The gateways that each shard has in each cell. The shard that the gateways of the cells serve has none; see
+                                `defaultDatabase`.
+                              nullable: true
+                              properties:
+                                replicas:
+                                  description: "Number of gateway pods. Default: that of the cell."
+                                  format: int32
+                                  maximum: 100.0
+                                  minimum: 0.0
+                                  nullable: true
+                                  type: integer
+                                resources:
+                                  description: "CPU and memory of each gateway pod. Default: those of the cell."
+                                  nullable: true
+                                  properties:
+                                    limits:
+                                      additionalProperties:
+                                        x-kubernetes-int-or-string: true
+                                      description: Amounts that the container may use at most, by resource name; never below the request.
+                                      maxProperties: 32
+                                      type: object
+                                    requests:
+                                      additionalProperties:
+                                        x-kubernetes-int-or-string: true
+                                      description: Amounts that the container is guaranteed, by resource name (`cpu`, `memory`, …).
+                                      maxProperties: 32
+                                      type: object
+                                  type: object
+                                service:
+                                  description: |-
+                                    Exposure to clients. Here, `type` is `ClusterIP` by default, and other absent fields are those of the cell. A
+                                    Service of this type does not get the cell's annotations, and none gets those that name an address.
+                                  nullable: true
+                                  properties:
+                                    annotations:
+                                      additionalProperties:
+                                        type: string
+                                      description: Annotations of the Service, for the cloud's load balancer.
+                                      maxProperties: 64
+                                      type: object
+                                    ipFamilyPolicy:
+                                      description: |-
+                                        Address families of the Service. `PreferDualStack` gives it an IPv4 and an IPv6 address where the Kubernetes
+                                        cluster has both. Default: `SingleStack`.
+                                      enum:
+                                      - SingleStack
+                                      - PreferDualStack
+                                      nullable: true
+                                      type: string
+                                    loadBalancerSourceRanges:
+                                      description: CIDR ranges from which the load balancer accepts connections.
+                                      items:
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    port:
+                                      description: "Port on which PostgreSQL clients connect. Default: 5432."
+                                      format: int32
+                                      maximum: 65535.0
+                                      minimum: 1.0
+                                      nullable: true
+                                      type: integer
+                                    reads:
+                                      description: |-
+                                        Adds a port on which standbys answer queries: 5433, or 5432 if `port` is 5433. Default in a
+                                        MultigresCluster: true from `workloadRevision` 4 on.
+                                      nullable: true
+                                      type: boolean
+                                    type:
+                                      description: "Type of the Service. Default: `LoadBalancer`."
+                                      enum:
+                                      - ClusterIP
+                                      - NodePort
+                                      - LoadBalancer
+                                      nullable: true
+                                      type: string
+                                  type: object
+                              type: object
                             images:
                               description: Images of this database.
                               nullable: true
@@ -6152,6 +6318,46 @@ spec:
                       - "False"
                       - Unknown
                       type: string
+                    shards:
+                      description: "The shard map: the address of each shard for clients."
+                      items:
+                        description: The address of a shard for clients.
+                        properties:
+                          host:
+                            description: DNS name of the shard's gateway.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          keyRange:
+                            description: Key range of the shard; see docs/sharding.md.
+                            maxLength: 16
+                            minLength: 1
+                            type: string
+                          port:
+                            description: Port of the shard's gateway.
+                            format: int32
+                            maximum: 65535.0
+                            minimum: 1.0
+                            type: integer
+                          secret:
+                            description: The connection Secret of the superuser.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          tableGroup:
+                            description: Name of the table group.
+                            maxLength: 25
+                            minLength: 1
+                            type: string
+                        required:
+                        - host
+                        - keyRange
+                        - port
+                        - secret
+                        - tableGroup
+                        type: object
+                      maxItems: 1280
+                      type: array
                   type: object
                 description: Each database, by name.
                 type: object
@@ -6507,6 +6713,15 @@ spec:
           spec:
             description: Desired state of the object.
             properties:
+              cell:
+                description: The cell whose topology this etcd stores. Absent for the global topology.
+                maxLength: 63
+                minLength: 1
+                nullable: true
+                type: string
+                x-kubernetes-validations:
+                - message: cell cannot be changed
+                  rule: self == oldSelf
               cluster:
                 description: The cluster that this belongs to.
                 maxLength: 63
@@ -7586,7 +7801,7 @@ spec:
                     type: string
                   rootPath:
                     description: The key prefix of the topology.
-                    maxLength: 200
+                    maxLength: 255
                     minLength: 1
                     type: string
                   tls:
@@ -9213,7 +9428,7 @@ spec:
                     type: string
                   rootPath:
                     description: The key prefix of the topology.
-                    maxLength: 200
+                    maxLength: 255
                     minLength: 1
                     type: string
                   tls:
@@ -9534,6 +9749,33 @@ spec:
                 minLength: 1
                 nullable: true
                 type: string
+              unit:
+                description: The only shard that the orchestrators manage. Absent for those of the cluster's own topology root.
+                nullable: true
+                properties:
+                  database:
+                    description: Name of the database.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  shard:
+                    description: Key range of the shard, for example `0-inf` or `80-inf`.
+                    maxLength: 16
+                    minLength: 1
+                    type: string
+                  tableGroup:
+                    description: Name of the table group.
+                    maxLength: 25
+                    minLength: 1
+                    type: string
+                required:
+                - database
+                - shard
+                - tableGroup
+                type: object
+                x-kubernetes-validations:
+                - message: unit cannot be changed
+                  rule: self == oldSelf
             required:
             - cluster
             - globalTopology
@@ -9723,7 +9965,7 @@ spec:
                     type: string
                   rootPath:
                     description: The key prefix of the topology.
-                    maxLength: 200
+                    maxLength: 255
                     minLength: 1
                     type: string
                   tls:
@@ -10674,7 +10916,7 @@ spec:
                     type: string
                   rootPath:
                     description: The key prefix of the topology.
-                    maxLength: 200
+                    maxLength: 255
                     minLength: 1
                     type: string
                   tls:
@@ -10710,6 +10952,33 @@ spec:
                 - address
                 - rootPath
                 type: object
+              unit:
+                description: The only shard that the gateway serves. Absent for the gateway of the cluster's own topology root.
+                nullable: true
+                properties:
+                  database:
+                    description: Name of the database.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  shard:
+                    description: Key range of the shard, for example `0-inf` or `80-inf`.
+                    maxLength: 16
+                    minLength: 1
+                    type: string
+                  tableGroup:
+                    description: Name of the table group.
+                    maxLength: 25
+                    minLength: 1
+                    type: string
+                required:
+                - database
+                - shard
+                - tableGroup
+                type: object
+                x-kubernetes-validations:
+                - message: unit cannot be changed
+                  rule: self == oldSelf
             required:
             - cell
             - cluster
@@ -10911,7 +11180,7 @@ spec:
             description: Desired state of the object.
             properties:
               backup:
-                description: Backups of this shard. Only the shard with the Database record uses the schedules and the drill.
+                description: Backups of this shard. Only the leading shard of a database uses the schedules.
                 properties:
                   drill:
                     description: |-
@@ -11100,7 +11369,9 @@ spec:
                 - message: database cannot be changed
                   rule: self == oldSelf
               databaseRecord:
-                description: The Database record of the topology, the connection Secrets and the roles. Set only for the shard that writes them.
+                description: |-
+                  The Database record of the topology, the connection Secrets and the roles. Every unit has one. Of the
+                  shards of a database in one topology root, only one has it.
                 nullable: true
                 properties:
                   cells:
@@ -11114,6 +11385,32 @@ spec:
                     maxLength: 253
                     minLength: 1
                     type: string
+                  lead:
+                    description: |-
+                      The shard that leads the database: it runs the schedules, and generates the passwords of the roles. Absent for
+                      that shard itself.
+                    nullable: true
+                    properties:
+                      database:
+                        description: Name of the database.
+                        maxLength: 63
+                        minLength: 1
+                        type: string
+                      shard:
+                        description: Key range of the shard, for example `0-inf` or `80-inf`.
+                        maxLength: 16
+                        minLength: 1
+                        type: string
+                      tableGroup:
+                        description: Name of the table group.
+                        maxLength: 25
+                        minLength: 1
+                        type: string
+                    required:
+                    - database
+                    - shard
+                    - tableGroup
+                    type: object
                   port:
                     description: Port of the gateway in the connection Secret.
                     format: int32
@@ -11179,6 +11476,48 @@ spec:
                     x-kubernetes-list-map-keys:
                     - name
                     x-kubernetes-list-type: map
+                  shards:
+                    description: |-
+                      All shards of the database, for the ConfigMap with the shard map. Set only for the leading shard of a database
+                      that has other shards than the one of the table group `default`.
+                    items:
+                      description: The address of a shard for clients.
+                      properties:
+                        host:
+                          description: DNS name of the shard's gateway.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        keyRange:
+                          description: Key range of the shard; see docs/sharding.md.
+                          maxLength: 16
+                          minLength: 1
+                          type: string
+                        port:
+                          description: Port of the shard's gateway.
+                          format: int32
+                          maximum: 65535.0
+                          minimum: 1.0
+                          type: integer
+                        secret:
+                          description: The connection Secret of the superuser.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        tableGroup:
+                          description: Name of the table group.
+                          maxLength: 25
+                          minLength: 1
+                          type: string
+                      required:
+                      - host
+                      - keyRange
+                      - port
+                      - secret
+                      - tableGroup
+                      type: object
+                    maxItems: 1280
+                    type: array
                   tls:
                     description: True if the gateway requires TLS. The connection Secrets then have the `sslmode` `require`.
                     type: boolean
@@ -11212,7 +11551,7 @@ spec:
                     type: string
                   rootPath:
                     description: The key prefix of the topology.
-                    maxLength: 200
+                    maxLength: 255
                     minLength: 1
                     type: string
                   tls:
@@ -12425,6 +12764,11 @@ spec:
                 x-kubernetes-validations:
                 - message: tableGroup cannot be changed
                   rule: self == oldSelf
+              unit:
+                description: |-
+                  True if the shard has a topology root, gateways and orchestrators of its own. Its poolers then run as the shard
+                  `0-inf` of the table group `default`, the only one that Multigres v0.1.0 serves.
+                type: boolean
             required:
             - backup
             - cluster
@@ -12908,6 +13252,14 @@ rules:
   - selfsubjectreviews
   verbs:
   - create
+- apiGroups:
+  - ""
+  resources:
+  - namespaces
+  verbs:
+  - get
+  resourceNames:
+  - kube-system
 - apiGroups:
   - admissionregistration.k8s.io
   resources:

@@ -6,6 +6,7 @@
 //! There is one module per kind. Code that several kinds share is in `pod`, `container`, `topology`, `volume` and
 //! `object`.
 
+pub mod bucket_mark;
 pub mod internal_tls;
 pub mod ports;
 pub mod ranges;

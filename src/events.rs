@@ -63,7 +63,7 @@ pub enum EventReason {
     EtcdMemberPromoted,
     /// The password Secret was missing, and was restored from the connection Secret.
     PasswordRestored,
-    /// PostgreSQL has a new password.
+    /// PostgreSQL has a new password, or a password that was changed by hand was reverted.
     PasswordChanged,
     /// Roles for applications or for the PostgreSQL exporter were changed in PostgreSQL.
     RolesChanged,

@@ -78,8 +78,8 @@ pub enum Reason {
     /// A PostgreSQL image, or the image with pgctld, does not meet the requirements. The message names what is
     /// missing. Use another image, for example an official PostgreSQL image that is based on Debian.
     ImageUnsuitable,
-    /// A new database cannot read or write its bucket, or finds the backups of another database there. Correct the
-    /// cause that the message names. The pods try again by themselves, at least every five minutes.
+    /// A new database cannot read or write its bucket, or finds the backups or the mark of another database there.
+    /// Correct the cause that the message names. The pods try again by themselves, at least every five minutes.
     BucketUnusable,
     /// An object with the same name exists and does not belong to this cluster. Delete that object if it is not
     /// needed, or choose another name in the spec.
@@ -120,6 +120,9 @@ pub enum Reason {
     /// An older cluster uses the same topology, or another program writes the same record at the same time. In the
     /// first case, delete the newer cluster if it has no data, and create it again with another `rootPath`.
     TopologyConflict,
+    /// The topology root belongs to another cluster, so this one writes no records, starts no further pods and takes no
+    /// backups. Create it again with another `rootPath`, or hand the root over; see docs/security.md.
+    ForeignTopology,
     /// A record in the topology cannot be read, so the operator did not write it and does not change it.
     TopologyRecordUnreadable,
     /// An address in the topology or in a spec cannot be used. Correct the value that the message names.
@@ -148,6 +151,10 @@ pub enum Reason {
     /// PostgreSQL cannot archive its WAL, which therefore fills the data volume. See the log of the primary's PostgreSQL:
     /// often the backup volume is full, or the bucket refuses its credentials.
     ArchiveFailing,
+    /// The prefix in the bucket has the mark of another cluster, so this one takes and removes no backups, and starts no
+    /// further instances. It still archives its WAL there. Stop one of the clusters, and hand the prefix over to the
+    /// other; see docs/security.md.
+    ForeignBackups,
     /// The newest backup could not be restored, or the restored data is damaged. The message names the step that failed.
     /// If a drill cannot start, the message has the reason.
     DrillFailed,
@@ -195,6 +202,8 @@ impl Reason {
                 | Self::RolesRefused
                 | Self::TopologyRefused
                 | Self::TopologyConflict
+                | Self::ForeignTopology
+                | Self::ForeignBackups
                 | Self::TopologyRecordUnreadable
                 | Self::TopologyInvalid
                 | Self::TopologyOutOfSpace

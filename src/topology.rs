@@ -2,7 +2,8 @@
 //! if writes are served.
 //!
 //! The records are in etcd ([`Etcd`]), under Multigres' own keys ([`desired`]). The registrations of poolers there
-//! can be outdated, so the operator asks the poolers themselves: see [`Roles`].
+//! can be outdated, so the operator asks the poolers themselves: see [`Roles`]. It acts for one [`Tenant`] at a time:
+//! it calls only the pods of that cluster, and writes only in roots that have its mark.
 
 pub mod desired;
 pub mod proto;
@@ -16,12 +17,16 @@ mod etcd;
 mod members;
 pub mod merge;
 mod orch;
+mod owner;
 mod poolers;
+mod prefix;
 mod registered;
 mod repair;
 mod roles;
+mod root;
 mod rpc;
 mod sql;
+mod tenant;
 #[cfg(test)]
 pub(crate) mod testing;
 
@@ -37,8 +42,13 @@ pub use error::Error;
 pub use etcd::Etcd;
 pub use members::{EtcdMember, EtcdState, MemberChange};
 pub use merge::MalformedMessage;
+pub use owner::Owner;
 pub use proto::multigres::Id;
 pub use roles::{HiddenFault, PoolerState, Role, Roles};
+pub use tenant::{Pods, Tenant};
+
+/// Number of attempts to write a key that others write at the same time.
+const ATTEMPTS: usize = 4;
 
 /// A client of the topology.
 ///
@@ -71,6 +81,26 @@ pub trait Topology: Send + Sync + 'static {
         Roles::default()
     }
 
+    /// Fails with [`Error::Foreign`] if a root belongs to another cluster.
+    async fn check_root(&self, _root: &Access) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    /// Like [`Self::check_root`], and marks the root as that of the tenant. Every write of a record does this first.
+    async fn claim_root(&self, _root: &Access) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    /// Removes the tenant's mark from a root that has no records any more.
+    async fn release_root(&self, _root: &Access) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    /// Marks the prefix of a shard in its bucket as that of the tenant. If it has a foreign mark, returns what to do.
+    async fn mark_backups(&self, _global: &Access, _shard: &MultiShardSpec) -> Result<Option<String>, Error> {
+        Err(Error::Absent)
+    }
+
     /// Writes the record of a cell if it is missing or different.
     async fn ensure_cell(&self, _global: &Access, _cell: &MultiCellSpec) -> Result<RecordWrite, Error> {
         Err(Error::Absent)
@@ -93,7 +123,7 @@ pub trait Topology: Send + Sync + 'static {
         Err(Error::Absent)
     }
 
-    /// The databases that have a pooler registered in a topology root.
+    /// The tenant's databases that have a pooler registered in a topology root.
     async fn registered_databases(&self, _global: &Access) -> Result<BTreeSet<String>, Error> {
         Err(Error::Absent)
     }
@@ -198,8 +228,10 @@ pub trait Topology: Send + Sync + 'static {
 }
 
 /// Address and credentials of a topology, and credentials of the components that are registered there.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Access {
+    /// The cluster on whose behalf the topology is used.
+    pub tenant: Tenant,
     /// `host:port` of each endpoint, separated by commas.
     pub address: String,
     /// Prefix of all keys.
@@ -212,9 +244,9 @@ pub struct Access {
 
 impl Access {
     /// Access to a topology, with credentials from its Secrets.
-    pub fn new(topology: &TopologyReference, credentials: Option<ClientCredentials>) -> Self {
+    pub fn new(tenant: Tenant, topology: &TopologyReference, credentials: Option<ClientCredentials>) -> Self {
         let (address, root) = (topology.address.clone(), topology.root_path.clone());
-        Self { address, root, credentials, components: None }
+        Self { tenant, address, root, credentials, components: None }
     }
 }
 

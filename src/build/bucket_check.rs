@@ -18,7 +18,11 @@ use super::{own_image, volume};
 const NAME: &str = "check-bucket";
 /// Key of the script in the ConfigMap.
 const FILE: &str = "check_bucket.sh";
-const SCRIPT: &str = concat!(include_str!("bucket_keys.sh"), include_str!("check_bucket.sh"));
+const SCRIPT: &str = concat!(
+    include_str!("bucket_keys.sh"),
+    include_str!("bucket_errors.sh"),
+    include_str!("check_bucket.sh")
+);
 
 /// The bucket of a shard whose pods have the init container.
 fn bucket(shard: &MultiShardSpec) -> Option<&S3Backup> {
@@ -71,8 +75,9 @@ mod tests {
         fs::write(at("pgbackrest"), program).unwrap();
         fs::set_permissions(at("pgbackrest"), fs::Permissions::from_mode(0o755)).unwrap();
         fs::create_dir_all(at("data").join(existing.unwrap_or_default())).unwrap();
+        fs::write(at("mark_bucket.sh"), "[ ! -e data/foreign ] || { echo It is marked.; exit 3; }").unwrap();
         let ended = Command::new("sh")
-            .args(["-c", &SCRIPT.replace("/data", "data")])
+            .args(["-c", &SCRIPT.replace("/data", "data").replace(CONFIGURATION_PATH, ".")])
             .current_dir(&directory)
             .env("PATH", format!(".:{}", std::env::var("PATH").unwrap()))
             .envs([
@@ -95,6 +100,7 @@ mod tests {
             (REFUSAL, ":", None, Some(format!("its bucket cannot be read: {denied}.")), false),
             (":", REFUSAL, None, Some(format!("its bucket cannot be written: {denied}.")), false),
             ("echo archive", ":", None, Some("b/p has the backups of another database.".to_owned()), false),
+            (":", ":", Some("foreign"), Some("It is marked.".to_owned()), true),
             ("echo backup", ":", Some("pg_data"), None, false),
             ("echo backup", ":", Some("bucket-checked"), None, false),
         ] {

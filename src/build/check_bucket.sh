@@ -1,21 +1,17 @@
-# Checks that a new shard can write to its bucket, and that no other database has backups there. The termination message says
-# what is wrong, and what to do.
+# Checks that a new shard can write to its bucket, that no other database has backups there, and marks the prefix. The
+# termination message says what is wrong, and what to do.
 set -u
 # The default configuration file of an image may be unreadable.
 export PGBACKREST_CONFIG=/dev/null
 PASSED=/data/bucket-checked
 PROBE=write-test
+MARK=/etc/pgctld/mark_bucket.sh
 # The exit code of pgBackRest for a command that its version does not have.
 NO_SUCH_COMMAND=48
 
 fail() {
     echo "$1" | tee "${LAST_WORDS:-/dev/termination-log}"
     exit 1
-}
-
-# Prints the error in the output of pgBackRest, and the code of the bucket's answer.
-cause() {
-    printf '%s\n' "$said" | sed -n 's/:$//; s/.*ERROR: \[[0-9]*\]: //p; s|.*<Code>\([A-Za-z]*\)</Code>.*|\1|p' | uniq | paste -sd ' ' -
 }
 
 # The backups belong to an instance that has started before, for example from a retained volume.
@@ -29,4 +25,5 @@ said=$(pgbackrest repo-ls 2>&1) ||
 said=$(pgbackrest repo-put "$PROBE" 2>&1 </dev/null) || [ $? = "$NO_SUCH_COMMAND" ] ||
     fail "its bucket cannot be written: $(cause). Allow the credentials to write to $place"
 pgbackrest repo-rm "$PROBE" || true
+[ ! -e "$MARK" ] || said=$(sh "$MARK") || fail "$said"
 touch "$PASSED"

@@ -81,6 +81,11 @@ impl Manifest {
         self.body["spec"]["replicas"] = replicas.into();
     }
 
+    /// Sets a key of a ConfigMap.
+    pub fn set_file(&mut self, name: &str, text: String) {
+        self.body["data"][name] = text.into();
+    }
+
     /// Value of an annotation of the pods.
     pub fn template_annotation(&self, key: &str) -> Option<&str> {
         self.pod_template()?.get("metadata")?.get("annotations")?.get(key)?.as_str()

@@ -11,19 +11,17 @@ use serde_json::{Value, json};
 use super::Manifest;
 use super::object::metadata;
 
-/// Key of the map in its ConfigMap.
-const FILE: &str = "shards.json";
-
 /// The ConfigMap, if this shard has the map of its database.
 pub fn config_map(shard: &MultiShard) -> Option<Manifest> {
     let spec = &shard.spec;
     let shards = &spec.database_record.as_ref().filter(|record| !record.shards.is_empty())?.shards;
     let map = json!({ "database": spec.database, "shards": shards.iter().map(entry).collect::<Vec<_>>() });
+    let files = [("shards.json", format!("{map:#}\n")), ("shards.txt", shards.iter().map(line).collect())];
     let labels = Labels::new(&spec.cluster, Component::MultiPooler).with(labels::DATABASE, &spec.database);
     let name = names::shard_map(&spec.cluster, &spec.database);
     Some(Manifest::new(&ConfigMap {
         metadata: metadata(name, &shard.namespace().unwrap_or_default(), labels.object()),
-        data: Some([(FILE.to_owned(), format!("{map:#}\n"))].into()),
+        data: Some(files.map(|(name, text)| (name.to_owned(), text)).into()),
         ..ConfigMap::default()
     }))
 }
@@ -35,4 +33,10 @@ fn entry(address: &ShardAddress) -> Value {
     entry["from"] = bytes.start.into();
     entry["until"] = bytes.end.into();
     entry
+}
+
+/// The same for clients without a parser of JSON.
+fn line(ShardAddress { table_group, key_range, host, port, secret }: &ShardAddress) -> String {
+    let bytes = key_bytes(key_range).unwrap_or_default();
+    format!("{table_group} {} {} {host} {port} {secret}\n", bytes.start, bytes.end)
 }

@@ -6,6 +6,7 @@
 pub mod memory;
 
 mod leader;
+mod mark;
 mod readers;
 mod records;
 mod schedules;
@@ -26,6 +27,7 @@ use multigres_crds::v1alpha1::{
 };
 use tokio::time::Instant;
 
+pub use self::mark::{foreign_prefix, stranger};
 use self::memory::{DueWork, KnownBackups};
 use self::readers::has_reader;
 use self::records::{Records, is_about, key};
@@ -37,15 +39,15 @@ use super::{drill, topology, volumes};
 use crate::backup::limit::FullBackup;
 use crate::backup::part;
 use crate::backup::{
-    BACKED_UP, BackupRequest, BackupSource, BackupStep, BackupView, Health, Rollout, abandoned, expiry, kind,
-    plan, taken,
+    BACKED_UP, BackupPlan, BackupRequest, BackupSource, BackupStep, BackupView, BackupWait, Health, Rollout,
+    abandoned, expiry, kind, plan, taken,
 };
 use crate::events::EventReason;
 use crate::metrics::ShardGauges;
 use crate::observe::ObjectKey;
 use crate::reason::Reason;
 use crate::rollout::RolloutStep;
-use crate::status::ConditionState;
+use crate::status::{ConditionState, Trouble};
 use crate::topology::{Access, Expiry, Id, Roles, StoredBackup};
 
 /// Time for which archiving must have failed before it is reported. PostgreSQL retries after a minute.
@@ -125,7 +127,12 @@ async fn check_archive(shard: &MultiShard, cx: &Context, roles: &Roles) {
 
 async fn step(shard: &MultiShard, cx: &Context, view: &BackupView, roles: &Roles) {
     let uid = shard.uid_str();
-    let planned = plan(view, cx.clock.now().0);
+    let wait = stranger(shard, cx).map(|Trouble { reason, message, .. }| BackupWait {
+        reason,
+        message: message.trim_end_matches('.').to_owned(),
+    });
+    let is_own = wait.is_none();
+    let planned = if is_own { plan(view, cx.clock.now().0) } else { BackupPlan { step: None, wait } };
     if cx.backups.note_wait(uid, planned.wait) {
         for request in &view.requests {
             if let Some((reference, _)) = record(cx, &request.record) {
@@ -133,12 +140,13 @@ async fn step(shard: &MultiShard, cx: &Context, view: &BackupView, roles: &Roles
             }
         }
     }
-    if view.is_busy {
+    let takes = matches!(planned.step, Some(BackupStep::Take { .. }));
+    if view.is_busy || mark::check(shard, cx, roles, takes).await {
         return;
     }
     match planned.step {
         Some(step) => execute_step(shard, cx, roles, &step).await,
-        None if view.is_led && view.requests.is_empty() => maintain(shard, cx, view, roles).await,
+        None if is_own && view.is_led && view.requests.is_empty() => maintain(shard, cx, view, roles).await,
         None => {}
     }
 }
@@ -178,6 +186,9 @@ async fn maintain(shard: &MultiShard, cx: &Context, view: &BackupView, roles: &R
     let DueWork { lists, expires } = cx.backups.known(uid, |known| known.due_work(view.rollout));
     let expires = expires.and_then(|backups| surplus(shard, cx, &backups));
     if !lists && expires.is_none() {
+        return;
+    }
+    if expires.is_some() && (mark::check(shard, cx, roles, true).await || !mark::is_confirmed(shard, cx)) {
         return;
     }
     let Some(context) = task_context(shard, cx).await else { return };
@@ -376,7 +387,9 @@ fn report(
         failed_segment: failed_segment.as_deref(),
         now,
     };
-    BackupReport { condition: still_fails.unwrap_or_else(|| health.condition()), status }
+    let foreign = stranger(shard, cx)
+        .map(|trouble| ConditionState::new(BACKED_UP, false, trouble.reason, trouble.message));
+    BackupReport { condition: foreign.or(still_fails).unwrap_or_else(|| health.condition()), status }
 }
 
 /// Adds the backups that this process has observed to a status. Times after `now` are from a clock that was ahead,

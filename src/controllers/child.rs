@@ -14,6 +14,7 @@ use serde::de::DeserializeOwned;
 
 use super::context::Context;
 use super::plan::ChildPlan;
+use super::tenant::InCluster;
 use crate::apply::OwnerReference;
 use crate::build::{Build, Manifest};
 use crate::reason::Reason;
@@ -33,6 +34,7 @@ pub struct TopologyRecord<'a> {
 pub trait Child:
     Build
     + ChildType
+    + InCluster
     + Resource<Scope = NamespaceResourceScope>
     + Clone
     + Debug

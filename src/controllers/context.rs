@@ -10,6 +10,7 @@ use multigres_certs::PeerSecrets;
 use multigres_crds::kind::{Kind, StoredObject};
 use serde::Serialize;
 use serde_json::{Value, json};
+use tokio::sync::OnceCell;
 use tokio_util::task::TaskTracker;
 
 use super::backups::memory::Backups;
@@ -58,6 +59,8 @@ pub struct Context {
     pub cluster_index: Arc<ClusterIndex>,
     /// Settings that apply to everything that is built.
     pub environment: Environment,
+    /// Identity of the Kubernetes cluster, once it was needed.
+    pub kubernetes: OnceCell<String>,
     /// The running components of Multigres.
     pub topology: Arc<dyn Topology>,
     /// The clock.
@@ -84,6 +87,8 @@ pub struct Context {
     pub bring_ups: BringUps,
     /// The generation of each cluster in which its own topology root had no registration of a unit.
     pub clean_roots: PerObject<i64>,
+    /// Children whose topology root belongs to another cluster.
+    pub foreign_roots: PerObject<Trouble>,
     /// The last roles of shards that served writes.
     pub proven_roles: ProvenRoles,
     /// Standbys that an abandoned election left without a primary.

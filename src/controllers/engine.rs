@@ -12,7 +12,7 @@ use kube::Client;
 use kube::api::ApiResource;
 use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_crds::{kinds, labels};
-use tokio::sync::oneshot;
+use tokio::sync::{OnceCell, oneshot};
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::timeout;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -302,6 +302,7 @@ fn shared_context(
         stores,
         cluster_index: dependencies.cluster_index,
         environment: dependencies.environment,
+        kubernetes: OnceCell::new(),
         topology: dependencies.topology,
         clock: dependencies.clock,
         server_clock: dependencies.server_clock,
@@ -313,6 +314,7 @@ fn shared_context(
         initialized: InitializedShards::new(&memories),
         bring_ups: BringUps::new(&memories),
         clean_roots: PerObject::new(&memories, "clean roots"),
+        foreign_roots: PerObject::new(&memories, "foreign roots"),
         proven_roles: ProvenRoles::new(&memories),
         stranded: StrandedStandbys::new(&memories),
         ended_pods: EndedPods::new(&memories),

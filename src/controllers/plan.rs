@@ -52,6 +52,31 @@ impl ChildPlan {
         manifests.map(Manifest::key).chain(self.kept.iter().cloned()).collect()
     }
 
+    /// Leaves out whatever would add a pod or a volume. Pods that exist are still updated and replaced.
+    pub fn hold_new_pods(&mut self, existing: impl Fn(&ObjectKey) -> Option<Observed>) {
+        self.manifests.retain_mut(|manifest| {
+            if manifest.pod_template().is_none() && manifest.resource.kind != "PersistentVolumeClaim" {
+                return true;
+            }
+            let key = manifest.key();
+            // A StatefulSet whose volumes grow is deleted without its pods, and created again.
+            let has_pod = |ordinal: &i32| {
+                let name = format!("{}-{ordinal}", key.name);
+                existing(&ObjectKey::new("Pod", &key.namespace, &name)).is_some()
+            };
+            let orphans = || (0..manifest.replicas()?).rfind(has_pod).map(|last| last + 1);
+            let Some(present) = existing(&key).map(|found| found.workload.desired).or_else(orphans) else {
+                // The cache may not show it yet.
+                self.kept.push(key);
+                return false;
+            };
+            if manifest.replicas().is_some_and(|replicas| replicas > present) {
+                manifest.set_replicas(present);
+            }
+            true
+        });
+    }
+
     /// Reason and message of the pending work.
     pub fn awaits(&self) -> Option<(Reason, String)> {
         let wait = self.rollout.wait.as_ref().map(|wait| (wait.reason, wait.message.clone()));
@@ -86,7 +111,24 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::build::restore;
+    use crate::build::{Build, Environment, restore};
+
+    #[test]
+    fn held_workloads_do_not_grow_and_are_not_deleted() {
+        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
+        let manifests = shard.build(&Environment::default());
+        for (existing, expected) in [(None, &[][..]), (Some(0), &[0, 0, 0]), (Some(2), &[1, 1, 1])] {
+            let mut plan = ChildPlan::unrestricted(&manifests);
+            let set = |replicas| json!({"kind": "StatefulSet", "spec": {"replicas": replicas}});
+            plan.hold_new_pods(|_| existing.map(|replicas: i32| Observed::project(&set(replicas))));
+            assert_eq!(plan.manifests.iter().filter_map(Manifest::replicas).collect::<Vec<_>>(), expected);
+            assert_eq!(plan.wanted().len(), manifests.len());
+        }
+        let mut plan = ChildPlan::unrestricted(&manifests);
+        plan.hold_new_pods(|key| (key.kind == "Pod").then(|| Observed::project(&json!({"kind": "Pod"}))));
+        assert_eq!(plan.manifests.iter().filter_map(Manifest::replicas).collect::<Vec<_>>(), [1, 1, 1]);
+    }
 
     #[test]
     fn a_job_gets_a_volume_of_its_own() {

@@ -13,6 +13,7 @@ use super::intervals::cache_poll;
 use super::objects::{Application, apply, prune_objects};
 use super::plan::ChildPlan;
 use super::records::{self, Finalization};
+use super::roots::{self, Standing};
 use super::{drill, renewal};
 use crate::apply::OwnerReference;
 use crate::build::Manifest;
@@ -39,8 +40,12 @@ async fn reconcile<K: Child>(child: Arc<K>, cx: Arc<Context>) -> Result<Option<D
     let (plan, application) = if child.paused() {
         (ChildPlan::unrestricted(&manifests), Application::default())
     } else {
-        let plan = child.plan(&cx, &manifests).await;
-        let application = reconcile_objects(child.as_ref(), &cx, &plan).await;
+        let standing = roots::claim(child.as_ref(), &cx).await;
+        let mut plan = child.plan(&cx, &manifests).await;
+        if let Standing::Stopped(_) = standing {
+            plan.hold_new_pods(|key| cx.objects.get(key));
+        }
+        let application = reconcile_objects(child.as_ref(), &cx, &plan, standing).await;
         (plan, application)
     };
     let Application { troubles, immutable, uncached, .. } = application;
@@ -57,7 +62,12 @@ async fn reconcile<K: Child>(child: Arc<K>, cx: Arc<Context>) -> Result<Option<D
 }
 
 /// Reconciles the objects of a child. If one fails, only the objects that depend on it are held back.
-async fn reconcile_objects<K: Child>(child: &K, cx: &Context, plan: &ChildPlan) -> Application {
+async fn reconcile_objects<K: Child>(
+    child: &K,
+    cx: &Context,
+    plan: &ChildPlan,
+    standing: Standing,
+) -> Application {
     let owner = OwnerReference::to(child);
     let Prepared { mut troubles, may_start, may_replace } = child.prepare(cx, &owner).await;
     let may_be_applied = |manifest: &&Manifest| may_start || !holds_data(manifest);
@@ -69,10 +79,10 @@ async fn reconcile_objects<K: Child>(child: &K, cx: &Context, plan: &ChildPlan) 
         drill::note_attempt(child, cx, &attempt.troubles).await;
     }
     troubles.extend(prune_objects(cx, plan, &owner.uid).await);
-    // Without the finalizer, a deletion would leave the record behind.
-    match records::add_finalizer(child, cx).await {
-        Ok(()) => troubles.extend(ensure_record(child, cx).await),
-        Err(trouble) => troubles.push(trouble),
+    match standing {
+        Standing::Owner => troubles.extend(ensure_record(child, cx).await),
+        Standing::Unverified(trouble) => troubles.push(trouble),
+        Standing::Stopped(trouble) => troubles.insert(0, trouble),
     }
     if may_start && may_replace && !application.failed.iter().any(makes_pods) {
         troubles.extend(child.execute_step(cx, plan).await.err());

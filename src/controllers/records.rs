@@ -14,7 +14,7 @@ use serde_json::json;
 
 use super::child::Child;
 use super::context::Context;
-use super::topology;
+use super::{roots, topology};
 use crate::api_error;
 use crate::apply::patch_params;
 use crate::events::EventReason;
@@ -113,7 +113,8 @@ fn removal_command(kind: &str, namespace: &str, name: &str) -> String {
 async fn remove_record<K: Child>(child: &K, cx: &Context) -> Result<(), Trouble> {
     let Some(record) = child.topology_record() else { return Ok(()) };
     let global = topology::access(cx, child, record.global).await?;
-    topology::written(child.remove_record(cx, &global).await)
+    topology::written(child.remove_record(cx, &global).await)?;
+    roots::release(child, cx).await
 }
 
 /// True if the record of a child is removed from an external topology before the child is deleted.

@@ -20,7 +20,7 @@ use crate::build::{Manifest, disruption_budget};
 use crate::rollout::{Membership, ShardView, Wait, WithoutPrimary};
 use crate::topology::Roles;
 
-pub use departed::{deregister_removed_poolers, own_members, registered_in};
+pub use departed::{deregister_removed_poolers, registered_in};
 pub use failed_check::failed_check;
 pub use instances::{Expected, pods};
 pub use moving::moving;
@@ -54,7 +54,7 @@ async fn observe(shard: &MultiShard, cx: &Context, instances: &Instances) -> (Sh
     let mut seen = instances.view(&roles, without_primary(shard, cx, &roles));
     seen.under_repair = cx.lost.under_repair(shard.uid_str());
     seen.backed_up = backups::under_way(shard, cx);
-    let members = own_members(shard, cx, &roles).into_iter().filter(|(_, member)| member.in_cohort);
+    let members = roles.members.iter().filter(|(_, member)| member.in_cohort);
     seen.cohort = members.map(|(pod, _)| pod.clone()).collect();
     (seen, roles)
 }

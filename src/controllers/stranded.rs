@@ -54,9 +54,8 @@ pub async fn free(shard: &MultiShard, cx: &Context, roles: &Roles, plan: &ChildP
 /// serves, and would otherwise wait forever.
 fn is_calm(shard: &MultiShard, cx: &Context, roles: &Roles, plan: &ChildPlan) -> bool {
     let namespace = shard.namespace_str();
-    let mut standbys = rollout::own_members(shard, cx, roles)
-        .into_iter()
-        .filter(|(_, member)| member.in_cohort && member.role != Some(Role::Primary));
+    let mut standbys =
+        roles.members.iter().filter(|(_, member)| member.in_cohort && member.role != Some(Role::Primary));
     plan.rollout.step.is_none() && standbys.all(|(pod, _)| cx.living_pod(namespace, pod).is_some())
 }
 

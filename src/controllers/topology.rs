@@ -8,6 +8,7 @@ use multigres_crds::v1alpha1::{LocalObjectReference, MultiShard, TopologyReferen
 
 use super::context::Context;
 use super::secrets;
+use super::tenant::{self, InCluster};
 use crate::observe::ObjectKey;
 use crate::reason::Reason;
 use crate::status::Trouble;
@@ -16,18 +17,19 @@ use crate::topology::{Access, ClientCredentials, ComponentTls, Error, Id};
 /// Access to a topology that an object uses.
 pub async fn access(
     cx: &Context,
-    object: &impl Resource,
+    object: &impl InCluster,
     topology: &TopologyReference,
 ) -> Result<Access, Trouble> {
+    let tenant = tenant::of(cx, object).await?;
     let tls = topology.tls.as_ref();
     // Without a client certificate, the components use plain text, even if a CA is configured. So the operator does
     // too.
     let Some(client) = tls.and_then(|tls| tls.client_cert_secret_ref.as_ref()) else {
-        return Ok(Access::new(topology, None));
+        return Ok(Access::new(tenant, topology, None));
     };
     let authority = tls.and_then(|tls| tls.ca_secret_ref.as_ref());
     let credentials = credentials(cx, object, authority, client).await?;
-    Ok(Access::new(topology, Some(credentials)))
+    Ok(Access::new(tenant, topology, Some(credentials)))
 }
 
 /// Access to the topology of a shard, and to its poolers and orchestrators.
@@ -63,7 +65,7 @@ async fn credentials(
 
 /// Observes an etcd that the operator does not manage. It is available if it answers and accepts writes. If its
 /// credentials are missing or wrong, it is not.
-pub async fn observe_external<K: Resource>(
+pub async fn observe_external<K: InCluster>(
     cx: &Context,
     object: &K,
     topology: &TopologyReference,
@@ -135,12 +137,12 @@ pub async fn execute(
     statements: String,
 ) -> Result<Option<String>, Trouble> {
     let access = of_shard(shard, cx).await?;
-    cx.topology.execute(&access, &shard.spec, statements).await.map_err(|error| match &error {
-        Error::Refused { why, .. } => {
-            Trouble::passing(Reason::RolesRefused, format!("PostgreSQL refuses: {why}"))
+    match cx.topology.execute(&access, &shard.spec, statements).await {
+        Err(Error::Refused { why, .. }) => {
+            Err(Trouble::passing(Reason::RolesRefused, format!("PostgreSQL refuses: {why}")))
         }
-        error => trouble(error),
-    })
+        result => written(result),
+    }
 }
 
 /// Removes a pooler from the cohort of a shard, so that its primary no longer counts the copies of this pooler.

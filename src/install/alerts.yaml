@@ -12,7 +12,7 @@
   remedy: |-
     The condition `Ready` has the reason, and [status.md](status.md#reasons) says what to do about it. If pods
     are not ready, describe them. If all pods are ready and there is no primary, read the log of the orchestrators
-    (`multigres.com/component=multiorch`). If a rollout that has the remedy waits for a primary,
+    (`multigres.com/component in (multiorch,unitorch)`). If a rollout that has the remedy waits for a primary,
     [force it](status.md#rollouts-without-a-primary).
   over: "`servingWrites` in the status of the MultiShard is `True`."
 
@@ -27,7 +27,7 @@
     The condition `Ready` names what does not answer: the topology server or poolers. Check that the topology server is
     available, and that the network lets the operator reach etcd and the pods of the cluster
     ([security.md](security.md#networkpolicies)). If no standby acknowledges writes, read the log of the
-    orchestrators (`multigres.com/component=multiorch`).
+    orchestrators (`multigres.com/component in (multiorch,unitorch)`).
   over: "`servingWrites` in the status of the MultiShard is `True`."
 
 - name: MultigresGatewayDown
@@ -35,19 +35,19 @@
   expr: multigres_operator_gateway_available == 0
   for: 5m
   summary: No gateway of cell "CELL" of cluster "NAMESPACE/CLUSTER" is ready
-  command: kubectl --namespace NAMESPACE describe pods --selector multigres.com/cluster=CLUSTER,multigres.com/component=multigateway,multigres.com/cell=CELL
+  command: kubectl --namespace NAMESPACE describe pods --selector 'multigres.com/cluster=CLUSTER,multigres.com/component in (multigateway,unitgateway),multigres.com/cell=CELL'
   risk: Clients cannot connect through this cell. The databases run, and the gateways of other cells reach them.
   remedy: |-
     The Events of the pods say why they are not ready: no node with enough room, an image that cannot be pulled, or a
     container that ends. In the last case, its log has the reason.
-  over: "`gatewayAvailable` of the cell in the status of the cluster is `True`."
+  over: "`gatewayAvailable` in the status of the MultiCell is `True`."
 
 - name: MultigresTopologyDown
   severity: critical
   expr: multigres_operator_topology_available == 0
   for: 5m
   summary: The topology server of cluster "NAMESPACE/CLUSTER" does not serve
-  command: kubectl --namespace NAMESPACE describe toposervers,pods --selector multigres.com/cluster=CLUSTER,multigres.com/component=etcd
+  command: kubectl --namespace NAMESPACE describe toposervers,pods --selector 'multigres.com/cluster=CLUSTER,multigres.com/component in (etcd,celletcd)'
   risk: |-
     Databases serve as long as their primaries do. No failover happens, and gateways that start find no database.
   remedy: |-
@@ -183,7 +183,7 @@
 - name: MultigresGatewayCertificateExpires
   severity: critical
   expr: |-
-    multigres_operator_gateway_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+    min by (namespace, cluster, cell) (multigres_operator_gateway_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
       and on (namespace, cluster) multigres_operator_cluster_condition{type="CertificateExpiring"}
   for: 1h
   summary: The certificate of the gateway in cell "CELL" of cluster "NAMESPACE/CLUSTER" expires within a week

@@ -128,7 +128,7 @@
     unit: s
     queries:
       "{{cluster}} {{cell}}, gateway": >-
-        multigres_operator_gateway_certificate_expiry_timestamp_seconds{SELECTED} - time()
+        min by (namespace, cluster, cell) (multigres_operator_gateway_certificate_expiry_timestamp_seconds{SELECTED}) - time()
       "{{cluster}} {{database}}, backups": >-
         multigres_operator_backup_certificate_expiry_timestamp_seconds{SELECTED} - time()
       "{{cluster}}, components": multigres_operator_internal_certificate_expiry_timestamp_seconds{SELECTED} - time()

@@ -7,6 +7,7 @@ use multigres_webhooks::wire::configuration;
 use serde_json::{Value, json};
 
 use crate::admission::AUTHORITY;
+use crate::controllers::IDENTITY;
 
 use super::{Installation, without_empty};
 
@@ -115,6 +116,8 @@ fn cluster_rules() -> Vec<Value> {
         rule("scheduling.k8s.io", &["priorityclasses"], WATCH),
         // Check that the operator is the user that the webhooks exempt.
         rule("authentication.k8s.io", &["selfsubjectreviews"], &["create"]),
+        // Its uid identifies the Kubernetes cluster in the marks of topology roots and backups.
+        named(rule("", &["namespaces"], &["get"]), &[IDENTITY]),
         own_webhooks(),
         own_crds(),
     ]

@@ -219,6 +219,7 @@ fn watched_namespaces_limit_permissions_and_webhooks() {
     let expected = [
         "customresourcedefinitions",
         "mutatingwebhookconfigurations",
+        "namespaces",
         "priorityclasses",
         "selfsubjectreviews",
         "storageclasses",

@@ -1,6 +1,7 @@
 //! Projection of a pod.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use k8s_openapi::jiff::Timestamp;
 use serde_json::Value;
@@ -29,6 +30,8 @@ pub struct Instance {
     pub since: Option<Timestamp>,
     /// True if both serving containers run ([`SERVING`]). A pod whose node is disconnected still runs.
     pub running: bool,
+    /// Its address. None once the pod has ended, because another pod can then get it.
+    pub ip: Option<IpAddr>,
     /// The node of the pod, and volumes that prevent it from running elsewhere.
     pub placement: PodPlacement,
     /// True if both serving containers are ready, even if others are not.
@@ -70,7 +73,9 @@ impl Instance {
         let images: BTreeMap<_, _> =
             both(&pod["spec"], ["containers", "initContainers"]).filter_map(image).collect();
         let readiness = readiness(pod);
+        let has_ended = matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"));
         Self {
+            ip: pod["status"]["podIP"].as_str().filter(|_| !has_ended).and_then(|ip| ip.parse().ok()),
             ready: readiness["status"] == "True",
             since: readiness["lastTransitionTime"].as_str().and_then(|time| time.parse().ok()),
             running: serving_containers(pod, |status| status["state"].get("running").is_some()),

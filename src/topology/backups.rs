@@ -41,8 +41,8 @@ const GET_BACKUPS: [&str; 2] = of_manager!("GetBackups");
 const EXPIRE_BACKUPS: [&str; 2] = of_manager!("ExpireBackups");
 
 /// Returns one row with the last segment that could not be archived, if none was archived since.
-const FAILED_SEGMENT: &str = "select last_failed_wal from pg_stat_archiver \
-     where last_failed_time > coalesce(last_archived_time, '-infinity')";
+const FAILED_SEGMENT: &str = "select last_failed_wal from pg_catalog.pg_stat_archiver \
+     where last_failed_time operator(pg_catalog.>) coalesce(last_archived_time, '-infinity')";
 
 /// A request to take a backup.
 #[derive(Clone, Debug, PartialEq, Eq)]

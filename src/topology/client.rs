@@ -15,16 +15,14 @@ use super::desired::{CELL, DATABASE, cell_key, database_key, desired_cell, desir
 use super::etcd::Etcd;
 use super::merge::{MalformedMessage, WireFields, merge};
 use super::proto::etcd::KeyValue;
-use super::proto::multigres::{Cell, Id, MultiOrch, MultiPooler, Status, StatusResponse};
+use super::proto::multigres::{Cell, Id, MultiPooler, Status, StatusResponse};
 use super::registered::Registered;
 use super::roles::{ObservedPooler, Roles, cohort_leader, roles};
 use super::{
-    Access, BackupOrder, Error, EtcdState, Expiry, MemberChange, RecordWrite, StoredBackup, Topology,
-    backups, orch, poolers, repair, sql,
+    ATTEMPTS, Access, BackupOrder, Error, EtcdState, Expiry, MemberChange, RecordWrite, StoredBackup,
+    Topology, backups, orch, poolers, prefix, repair, root, sql,
 };
 
-/// Number of attempts to write a record that others write at the same time.
-const ATTEMPTS: usize = 4;
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
 const TRANSACTION: Duration = Duration::from_secs(15);
 
@@ -55,7 +53,8 @@ impl Record {
         merge(existing, &self.value, self.owned).map_err(|error| unreadable(&self.key, error))
     }
 
-    async fn ensure(&self, etcd: &Etcd) -> Result<RecordWrite, Error> {
+    async fn ensure(&self, global: &Access) -> Result<RecordWrite, Error> {
+        let etcd = global.etcd()?;
         for _ in 0..ATTEMPTS {
             let (value, revision, written) = match etcd.get(&self.key).await? {
                 None => (self.value.clone(), 0, RecordWrite::Created),
@@ -64,6 +63,7 @@ impl Record {
                     Some(value) => (value, found.mod_revision, RecordWrite::Updated),
                 },
             };
+            root::claim(global, &etcd).await?;
             if etcd.put_if(&self.key, value, revision).await? {
                 return Ok(written);
             }
@@ -71,9 +71,15 @@ impl Record {
         Err(Error::Conflict { key: self.key.clone() })
     }
 
-    /// Removes the record if it still has the operator's values, and has not changed since it was read.
-    async fn remove(&self, etcd: &Etcd) -> Result<(), Error> {
+    /// Removes the record if it is in the tenant's root, still has the operator's values, and has not changed since it
+    /// was read.
+    async fn remove(&self, global: &Access) -> Result<(), Error> {
+        let etcd = global.etcd()?;
         let Some(found) = etcd.get(&self.key).await? else { return Ok(()) };
+        match root::check(global, &etcd).await {
+            Err(Error::Foreign { .. }) => return Ok(()),
+            checked => checked?,
+        }
         if self.update(&found.value)?.is_none() {
             etcd.delete_if(&self.key, found.mod_revision).await?;
         }
@@ -82,19 +88,14 @@ impl Record {
 }
 
 impl Access {
-    fn etcd(&self) -> Result<Etcd, Error> {
+    pub(super) fn etcd(&self) -> Result<Etcd, Error> {
         Etcd::new(&self.address, self.credentials.as_ref())
     }
 
     /// Access to the topology of a cell. Like the components, the operator uses the credentials of the global
     /// topology for it.
-    fn of_cell(&self, cell: &Cell) -> Self {
-        Self {
-            address: cell.server_addresses.join(","),
-            root: cell.root.clone(),
-            credentials: self.credentials.clone(),
-            components: self.components.clone(),
-        }
+    pub(super) fn of_cell(&self, cell: &Cell) -> Self {
+        Self { address: cell.server_addresses.join(","), root: cell.root.clone(), ..self.clone() }
     }
 
     async fn cell(&self, name: &str) -> Result<Self, Error> {
@@ -108,30 +109,31 @@ impl Access {
         self.list("cells", "/Cell").await
     }
 
+    /// The tenant's poolers in a cell.
     async fn poolers(&self) -> Result<Vec<Registered<MultiPooler>>, Error> {
-        self.registered("poolers", "/Pooler").await
+        let records = self.list("poolers", "/Pooler").await?.into_iter();
+        Ok(records.filter_map(|record| Registered::pooler(record, self)).collect())
     }
 
-    /// The registration of a pooler.
+    /// One of the tenant's poolers.
     async fn pooler(&self, id: &Id) -> Result<Registered<MultiPooler>, Error> {
         let cell = self.cell(&id.cell).await?;
         let found = cell.etcd()?.get(&pooler_key(&cell.root, id)).await?;
-        let found = found.ok_or_else(|| Error::NotRegistered { what: format!("pooler {}", id.name) })?;
-        Ok(Registered::new(decode(&found)?, self.components.as_ref()))
+        let pooler =
+            found.as_ref().map(decode).transpose()?.and_then(|record| Registered::pooler(record, self));
+        pooler.ok_or_else(|| Error::NotRegistered { what: format!("pooler {}", id.name) })
     }
 
-    async fn orchs(&self) -> Result<Vec<Registered<MultiOrch>>, Error> {
-        self.registered("orchs", "/Orch").await
-    }
-
-    /// All components of one kind.
-    async fn registered<M: Message + Default>(
-        &self,
-        directory: &str,
-        file: &str,
-    ) -> Result<Vec<Registered<M>>, Error> {
-        let records = self.list(directory, file).await?.into_iter();
-        Ok(records.map(|record| Registered::new(record, self.components.as_ref())).collect())
+    /// Removes the registration of a pooler from a cell, if it is the tenant's. The record of the cell may lead anywhere.
+    async fn deregister(&self, id: &Id) -> Result<(), Error> {
+        let (etcd, key) = (self.etcd()?, pooler_key(&self.root, id));
+        let Some(found) = etcd.get(&key).await? else { return Ok(()) };
+        if Registered::pooler(decode(&found)?, self).is_none()
+            || etcd.delete_if(&key, found.mod_revision).await?
+        {
+            return Ok(());
+        }
+        Err(Error::Conflict { key })
     }
 
     /// All records of one kind. Other keys in the same directory are ignored.
@@ -196,11 +198,12 @@ async fn remove_from_cohort(global: &Access, shard: &MultiShardSpec, pooler: &Id
     leader_of(&poolers)?.remove(pooler).await
 }
 
-/// Calls one orchestrator of the cell. Registrations of orchestrators that were killed still exist, so each one is
-/// tried until a call arrives. Two orchestrators that handle the same failure would replace each other's primaries.
+/// Calls one orchestrator of the cell. Each one is tried until a call arrives, because its pod may run without it.
+/// Two orchestrators that handle the same failure would replace each other's primaries.
 async fn trigger_recovery(global: &Access, cell: &str) -> Result<Option<Vec<String>>, Error> {
     let mut result = Err(Error::NotRegistered { what: format!("an orchestrator of cell {cell}") });
-    for orch in global.cell(cell).await?.orchs().await? {
+    let records = global.cell(cell).await?.list("orchs", "/Orch").await?;
+    for orch in Registered::orchs(records, global, cell).await? {
         match orch::trigger_recovery_now(&orch).await {
             Ok(problems) => return Ok(Some(problems)),
             Err(error) if error.may_be_at_work() => return Ok(None),
@@ -238,6 +241,13 @@ impl Topology for Client {
 
     async fn change_members(&self, topology: &Access, change: &MemberChange) -> Result<(), Error> {
         let etcd = topology.etcd()?;
+        // The name of the Service may be an alias.
+        if etcd.state().await?.members.iter().any(|member| topology.tenant.has_member(member) == Some(false))
+        {
+            let (what, why) =
+                (topology.address.clone(), "it leads to the etcd of another cluster".to_owned());
+            return Err(Error::Invalid { what, why });
+        }
         match change {
             MemberChange::Remove(id) => etcd.remove_member(*id).await,
             MemberChange::AddLearner(url) => etcd.add_learner(url).await,
@@ -249,24 +259,41 @@ impl Topology for Client {
         observe_roles(global, shard).await
     }
 
+    async fn check_root(&self, access: &Access) -> Result<(), Error> {
+        root::check(access, &access.etcd()?).await
+    }
+
+    async fn claim_root(&self, access: &Access) -> Result<(), Error> {
+        root::claim(access, &access.etcd()?).await
+    }
+
+    async fn release_root(&self, access: &Access) -> Result<(), Error> {
+        root::release(access, &access.etcd()?).await
+    }
+
+    async fn mark_backups(&self, global: &Access, shard: &MultiShardSpec) -> Result<Option<String>, Error> {
+        let (poolers, _) = observe_poolers(global, shard).await;
+        prefix::mark(leader_of(&poolers)?.pooler, &global.tenant.owner_of_backups()).await
+    }
+
     async fn ensure_cell(&self, global: &Access, cell: &MultiCellSpec) -> Result<RecordWrite, Error> {
-        Record::of_cell(global, cell).ensure(&global.etcd()?).await
+        Record::of_cell(global, cell).ensure(global).await
     }
 
     async fn ensure_database(&self, global: &Access, shard: &MultiShardSpec) -> Result<RecordWrite, Error> {
         match Record::of_database(global, shard) {
-            Some(record) => record.ensure(&global.etcd()?).await,
+            Some(record) => record.ensure(global).await,
             None => Ok(RecordWrite::Unchanged),
         }
     }
 
     async fn remove_cell(&self, global: &Access, cell: &MultiCellSpec) -> Result<(), Error> {
-        Record::of_cell(global, cell).remove(&global.etcd()?).await
+        Record::of_cell(global, cell).remove(global).await
     }
 
     async fn remove_database(&self, global: &Access, shard: &MultiShardSpec) -> Result<(), Error> {
         match Record::of_database(global, shard) {
-            Some(record) => record.remove(&global.etcd()?).await,
+            Some(record) => record.remove(global).await,
             None => Ok(()),
         }
     }
@@ -281,24 +308,26 @@ impl Topology for Client {
     }
 
     async fn forget_databases(&self, global: &Access, databases: &BTreeSet<String>) -> Result<(), Error> {
+        let etcd = global.etcd()?;
+        root::check(global, &etcd).await?;
         for cell in global.cells().await? {
             let cell = global.of_cell(&cell);
             let poolers = cell.poolers().await?;
             let left = poolers.iter().filter(|pooler| databases.contains(pooler.database()));
             for id in left.filter_map(|pooler| pooler.id.as_ref()) {
-                cell.etcd()?.delete(&pooler_key(&cell.root, id)).await?;
+                cell.deregister(id).await?;
             }
         }
         for database in databases {
-            global.etcd()?.delete(&database_key(&global.root, database)).await?;
+            etcd.delete(&database_key(&global.root, database)).await?;
         }
         Ok(())
     }
 
     async fn remove_pooler(&self, global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {
         remove_from_cohort(global, shard, pooler).await?;
-        let cell = global.cell(&pooler.cell).await?;
-        cell.etcd()?.delete(&pooler_key(&cell.root, pooler)).await
+        root::check(global, &global.etcd()?).await?;
+        global.cell(&pooler.cell).await?.deregister(pooler).await
     }
 
     async fn remove_from_cohort(

@@ -12,6 +12,11 @@ use super::proto::multigres::{
 };
 use crate::build::BACKUP_PATH;
 
+/// Key of the mark that names the owner of a root.
+pub fn mark_key(root: &str) -> String {
+    format!("{root}/_owner")
+}
+
 /// Key of a cell's record.
 pub fn cell_key(root: &str, cell: &str) -> String {
     format!("{root}/cells/{cell}/Cell")
@@ -219,6 +224,7 @@ mod tests {
     fn the_keys_of_records_never_change() {
         let id = pooler_id(&volume(), "zone1", "main", 2);
         for (key, golden) in [
+            (mark_key("/g"), "/g/_owner"),
             (cell_key("/g", "zone1"), "/g/cells/zone1/Cell"),
             (database_key("/g", "postgres"), "/g/databases/postgres/Database"),
             (pooler_key("/g/zone1", &id), "/g/zone1/poolers/multipooler-zone1-spxzkpax-2/Pooler"),

@@ -2,6 +2,7 @@
 
 use tonic::Code;
 
+use super::desired::mark_key;
 use super::merge::MalformedMessage;
 use crate::reason::Reason;
 
@@ -37,6 +38,20 @@ pub enum Error {
     Conflict {
         /// Key of the record.
         key: String,
+    },
+    /// The root belongs to another cluster.
+    #[error(
+        "Topology root {root} belongs to {whose}. Records, new pods and backups wait. Use another rootPath, or hand the \
+         root over: etcdctl put {} {own}",
+        mark_key(root)
+    )]
+    Foreign {
+        /// The root.
+        root: String,
+        /// Description of its owner.
+        whose: String,
+        /// The mark of the tenant.
+        own: String,
     },
     /// The existing record cannot be read, so the operator must not overwrite it.
     #[error("{key}: {source}")]
@@ -78,6 +93,7 @@ impl Error {
             Self::Unreachable { .. } => Reason::TopologyUnreachable,
             Self::Refused { .. } => Reason::TopologyRefused,
             Self::Conflict { .. } => Reason::TopologyConflict,
+            Self::Foreign { .. } => Reason::ForeignTopology,
             Self::Unreadable { .. } => Reason::TopologyRecordUnreadable,
             Self::Invalid { .. } => Reason::TopologyInvalid,
             Self::InUse { .. } => Reason::ScalingDown,
@@ -108,7 +124,7 @@ impl Error {
             [Code::Unauthenticated, Code::PermissionDenied, Code::InvalidArgument, Code::Unimplemented];
         match self {
             Self::Refused { code, .. } => OF_THE_REQUEST.contains(code),
-            Self::Unreadable { .. } | Self::Invalid { .. } => true,
+            Self::Foreign { .. } | Self::Unreadable { .. } | Self::Invalid { .. } => true,
             _ => false,
         }
     }

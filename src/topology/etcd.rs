@@ -1,6 +1,6 @@
 //! A client of etcd with the few operations that records need.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::OnceLock;
 use std::time::Instant;
 
 use multigres_crds::address;
@@ -19,12 +19,12 @@ use super::proto::etcd::{
 };
 use super::rpc::{BOUND, GrpcPeer};
 
-/// An etcd with one or more endpoints. It connects with the first call.
+/// An etcd with one or more endpoints, for one operation. It connects with the first call.
 #[derive(Debug)]
 pub struct Etcd {
     endpoints: Vec<GrpcPeer>,
-    /// Index of the endpoint that answered last.
-    answering: AtomicUsize,
+    /// Index of the endpoint that has answered.
+    answering: OnceLock<usize>,
 }
 
 impl Etcd {
@@ -36,7 +36,7 @@ impl Etcd {
             .iter()
             .map(|endpoint| GrpcPeer::new(endpoint, credentials))
             .collect::<Result<_, _>>()?;
-        Ok(Self { endpoints, answering: AtomicUsize::default() })
+        Ok(Self { endpoints, answering: OnceLock::new() })
     }
 
     /// The value of a key.
@@ -75,9 +75,8 @@ impl Etcd {
     /// Members and alarms, as reported by a quorum.
     pub async fn state(&self) -> Result<EtcdState, Error> {
         let request = MemberListRequest { linearizable: true };
-        let list = self.call::<_, MemberListResponse>("/etcdserverpb.Cluster/MemberList", request);
-        let status = self.call::<_, StatusResponse>("/etcdserverpb.Maintenance/Status", StatusRequest {});
-        let (list, status) = tokio::try_join!(list, status)?;
+        let list: MemberListResponse = self.call("/etcdserverpb.Cluster/MemberList", request).await?;
+        let status: StatusResponse = self.call("/etcdserverpb.Maintenance/Status", StatusRequest {}).await?;
         Ok(EtcdState {
             members: list.members.into_iter().map(EtcdMember::from).collect(),
             out_of_space: status.is_out_of_space(),
@@ -115,26 +114,26 @@ impl Etcd {
         Ok(response.succeeded)
     }
 
-    /// Tries the endpoints until one answers, beginning with the one that answered last. The remaining time is
-    /// divided among them, so that an endpoint that drops all packets does not use up all of it.
+    /// Tries the endpoints until one answers. The remaining time is divided among them, so that an endpoint that drops
+    /// all packets does not use up all of it.
     ///
-    /// A write may therefore be executed twice. This is harmless, because all writes except deletions depend on the
-    /// previous state.
+    /// Later calls go only to that endpoint. Users write the list, so the next one may be the etcd of another cluster,
+    /// which must not get a write that was decided by reading this one.
     async fn call<Q, A>(&self, method: &'static str, request: Q) -> Result<A, Error>
     where
         Q: Message + Clone + 'static,
         A: Message + Default + 'static,
     {
         let deadline = Instant::now() + BOUND;
-        let (first, count) = (self.answering.load(Ordering::Relaxed), self.endpoints.len());
+        let candidates = self.answering.get().map_or(0..self.endpoints.len(), |index| *index..index + 1);
         let mut result =
             Err(Error::Invalid { what: "etcd".to_owned(), why: "it has no endpoint".to_owned() });
-        for (left, index) in (1..=count).rev().zip((0..count).map(|offset| (first + offset) % count)) {
+        for (left, index) in (1..=candidates.len()).rev().zip(candidates) {
             let share =
                 deadline.saturating_duration_since(Instant::now()) / u32::try_from(left).unwrap_or(u32::MAX);
             result = self.endpoints[index].call(method, request.clone(), share).await;
             if !matches!(result, Err(Error::Unreachable { .. })) {
-                self.answering.store(index, Ordering::Relaxed);
+                self.answering.get_or_init(|| index);
                 break;
             }
         }

@@ -42,8 +42,6 @@ pub struct Roles {
 pub struct PoolerState {
     /// Id in the topology.
     pub id: Id,
-    /// The registered DNS name.
-    pub hostname: String,
     /// The role. None if the pooler did not answer, or could not read the rule in its PostgreSQL.
     pub role: Option<Role>,
     /// True if it streams from the primary.
@@ -359,7 +357,6 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
             has_taken_part: observed.is_member() && observed.term() <= leader_term,
             abandoned: role == Role::Standby && leader_term.is_some_and(|term| observed.is_abandoned(term)),
             unsure: observed.is_unsure(),
-            hostname: observed.record.hostname.clone(),
             id,
         }
     };

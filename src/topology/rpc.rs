@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::error::Error as _;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::http::uri::PathAndQuery;
@@ -38,19 +39,19 @@ impl GrpcPeer {
         Self::with(endpoint, credentials.map(|credentials| tls(credentials, &endpoint.host)))
     }
 
-    /// The server at the registered address of a component. With credentials, it must have the name that all components
+    /// The server in the pod of a component. With credentials, it must have the name that all components
     /// have, because no certificate contains the addresses of pods.
     pub fn registered(
-        hostname: &str,
+        ip: IpAddr,
         ports: &BTreeMap<String, i32>,
         components: Option<&ComponentTls>,
     ) -> Result<Self, Error> {
         let port = ports.get("grpc").and_then(|port| u16::try_from(*port).ok());
         let port = port.ok_or_else(|| Error::Invalid {
-            what: hostname.to_owned(),
+            what: ip.to_string(),
             why: "it is registered without a gRPC port".to_owned(),
         })?;
-        let endpoint = Endpoint { host: hostname.to_owned(), port: port.into() };
+        let endpoint = Endpoint { host: ip.to_string(), port: port.into() };
         Self::with(
             &endpoint,
             components.map(|components| tls(&components.credentials, &components.server_name)),
@@ -243,7 +244,8 @@ mod tests {
         let refuses = post(async || refusal(Code::Internal, ""));
         let refusing = serve(Router::new().route(SPELLINGS[0], refuses)).await;
         // Only root can listen on this port.
-        let nobody = GrpcPeer::registered("127.0.0.1", &[("grpc".to_owned(), 1)].into(), None).unwrap();
+        let nobody =
+            GrpcPeer::registered(testing::LOCALHOST, &[("grpc".to_owned(), 1)].into(), None).unwrap();
         for (what, server, expected) in
             [("silent", silent, true), ("refusing", refusing, false), ("nobody", nobody, false)]
         {
@@ -276,8 +278,8 @@ mod tests {
     #[test]
     fn a_component_registered_without_a_grpc_port_is_an_error() {
         for ports in [BTreeMap::new(), [("grpc".to_owned(), -1)].into(), [("http".to_owned(), 1)].into()] {
-            let error = GrpcPeer::registered("pod.ns", &ports, None).unwrap_err();
-            assert_eq!(error.to_string(), "pod.ns: it is registered without a gRPC port");
+            let error = GrpcPeer::registered(testing::LOCALHOST, &ports, None).unwrap_err();
+            assert_eq!(error.to_string(), "127.0.0.1: it is registered without a gRPC port");
         }
     }
 }

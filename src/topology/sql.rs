@@ -4,10 +4,13 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 
-use super::proto::multigres::{ExecuteQueryRequest, ExecuteQueryResponse, MultiPooler, PoolerType, Target};
+use super::proto::multigres::{
+    ExecuteOptions, ExecuteQueryRequest, ExecuteQueryResponse, MultiPooler, PoolerType, Target,
+};
 use super::registered::Registered;
 use super::rpc::BOUND;
 use super::{Error, poolers};
+use crate::logins::SEARCH_PATH;
 
 /// Names of the method in v0.1.0 and in later versions.
 const EXECUTE_QUERY: [&str; 2] = [
@@ -18,7 +21,14 @@ const EXECUTE_QUERY: [&str; 2] = [
 /// Number of connections that a pooler opens in advance. To check logins, it never opens more than these.
 const SPARE: usize = 5;
 /// Keeps a connection busy for long enough that the next query needs another one.
-const PAUSE: &str = "select pg_sleep(0.2)";
+const PAUSE: &str = "select pg_catalog.pg_sleep(0.2)";
+/// Settings of the operator's sessions. They override those of a database whose superuser has none of its own yet.
+const SESSION: [(&str, &str); 4] = [
+    ("search_path", SEARCH_PATH),
+    ("role", "none"),
+    ("default_transaction_read_only", "off"),
+    ("statement_timeout", "0"),
+];
 
 /// Runs statements on a primary, in one transaction. Returns the first value, if the first statement has a result.
 pub async fn execute(
@@ -26,13 +36,23 @@ pub async fn execute(
     statements: String,
     bound: Duration,
 ) -> Result<Option<String>, Error> {
-    run(primary, statements, Some(Target { pooler_type: PoolerType::Primary.into() }), bound).await
+    // A `set` among the statements would hide the result, because a pooler returns only the first one.
+    let session_settings = SESSION.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
+    let request = ExecuteQueryRequest {
+        query: statements,
+        target: Some(Target { pooler_type: PoolerType::Primary.into() }),
+        options: Some(ExecuteOptions { session_settings }),
+    };
+    run(primary, request, bound).await
 }
 
 /// Lets a pooler open some connections while it can. A pooler reads the password of the superuser only when it starts.
 /// After a change, it has to work with its existing connections until it is restarted.
 pub async fn open_connections(pooler: &Registered<MultiPooler>) {
-    let queries = (0..SPARE).map(|_| run(pooler, PAUSE.to_owned(), None, BOUND));
+    // A pooler would keep connections with session settings apart, and open others for its own queries.
+    let query = format!("set local search_path = {SEARCH_PATH}; {PAUSE}");
+    let request = ExecuteQueryRequest { query, target: None, options: None };
+    let queries = (0..SPARE).map(|_| run(pooler, request.clone(), BOUND));
     let logins = (0..SPARE).map(|_| poolers::check_login(pooler));
     // Without spare connections, clients may have to connect more than once.
     join(join_all(queries), join_all(logins)).await;
@@ -40,11 +60,9 @@ pub async fn open_connections(pooler: &Registered<MultiPooler>) {
 
 async fn run(
     pooler: &Registered<MultiPooler>,
-    query: String,
-    target: Option<Target>,
+    request: ExecuteQueryRequest,
     bound: Duration,
 ) -> Result<Option<String>, Error> {
-    let request = ExecuteQueryRequest { query, target };
     let response: ExecuteQueryResponse =
         pooler.peer()?.call_any_within(&EXECUTE_QUERY, request, bound).await?;
     let row = response.result.unwrap_or_default().rows.into_iter().next();
@@ -73,6 +91,7 @@ mod tests {
                 let request = ExecuteQueryRequest::decode(&request[5..]).unwrap();
                 assert_eq!(request.target.unwrap().pooler_type(), PoolerType::Primary);
                 assert_eq!(request.query, "select 1");
+                assert_eq!(request.options.unwrap().session_settings["search_path"], "pg_catalog, pg_temp");
                 reply(&answer)
             });
             let primary = serve(Router::new().route(EXECUTE_QUERY[0], method)).await;

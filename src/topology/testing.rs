@@ -1,7 +1,9 @@
-//! gRPC servers with a few methods, for tests.
+//! gRPC servers with a few methods, and a tenant, for tests.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
 
+use async_trait::async_trait;
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::http::header::CONTENT_TYPE;
@@ -13,7 +15,9 @@ use tonic::Code;
 
 use super::proto::multigres::MultiPooler;
 use super::registered::Registered;
+use super::{Error, Pods, Tenant};
 
+pub const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 const STATUS: HeaderName = HeaderName::from_static("grpc-status");
 const MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
 
@@ -50,5 +54,25 @@ pub async fn serve(methods: Router) -> Registered<MultiPooler> {
         port_map: [("grpc".to_owned(), i32::from(port))].into(),
         ..MultiPooler::default()
     };
-    Registered::new(record, None)
+    Registered::local(record)
+}
+
+/// Pods whose names are those of their clusters and `-running`.
+struct Running;
+
+#[async_trait]
+impl Pods for Running {
+    fn instance(&self, name: &str) -> Option<(String, Option<IpAddr>)> {
+        Some((name.strip_suffix("-running")?.to_owned(), Some(LOCALHOST)))
+    }
+
+    async fn orchestrators(&self, _: &str) -> Result<Vec<IpAddr>, Error> {
+        Ok(Vec::new())
+    }
+}
+
+/// The cluster `c` in the namespace `ns`.
+pub fn tenant() -> Tenant {
+    let [namespace, cluster, kubernetes] = ["ns", "c", "1"].map(str::to_owned);
+    Tenant { namespace, cluster, is_standalone: false, kubernetes, pods: Arc::new(Running) }
 }

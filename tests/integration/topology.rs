@@ -1,24 +1,27 @@
 //! The topology client against a real etcd.
 
+mod boundary;
 mod members;
 
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::process::Command;
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::{Context as _, bail};
+use async_trait::async_trait;
 use futures::future::join_all;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, Truth};
 use multigres_operator::topology::desired::{
-    cell_key, database_key, desired_cell, desired_database, pooler_id, pooler_key,
+    cell_key, database_key, desired_cell, desired_database, mark_key, pooler_id, pooler_key,
 };
 use multigres_operator::topology::proto::multigres::{
     Id, MultiOrch, MultiPooler, PoolerServingStatus, PoolerType, ShardKey,
 };
 use multigres_operator::topology::{
-    Access, Client, ClientCredentials, ComponentTls, Error, Etcd, RecordWrite, Topology,
+    Access, Client, ClientCredentials, ComponentTls, Error, Etcd, Pods, RecordWrite, Tenant, Topology,
 };
 use prost::Message;
 use serde_json::json;
@@ -62,10 +65,10 @@ impl Pki {
 
 impl Server {
     async fn start() -> anyhow::Result<Self> {
-        Self::start_with(None).await
+        Self::start_with(None, &[]).await
     }
 
-    async fn start_with(pki: Option<&Pki>) -> anyhow::Result<Self> {
+    async fn start_with(pki: Option<&Pki>, arguments: &[&str]) -> anyhow::Result<Self> {
         let dir = tempfile::tempdir()?;
         let port = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?.port();
         let scheme = if pki.is_some() { "https" } else { "http" };
@@ -81,6 +84,7 @@ impl Server {
             &format!("--listen-client-urls={url}"),
             &format!("--advertise-client-urls={url}"),
         ]);
+        command.args(arguments);
         if let Some(Pki { authority, server }) = pki {
             fs::write(dir.path().join("ca"), authority.identity().certificate)?;
             present(dir.path(), server)?;
@@ -134,7 +138,27 @@ async fn serves(access: &Access) {
 }
 
 fn access(address: &str, credentials: Option<ClientCredentials>) -> Access {
-    Access { address: address.to_owned(), root: ROOT.to_owned(), credentials, components: None }
+    let tenant = tenant("ns", "c", "1");
+    Access { tenant, address: address.to_owned(), root: ROOT.to_owned(), credentials, components: None }
+}
+
+/// The pods of a namespace, all on this machine: `c-0` and `c-1` of the cluster `c`, and an orchestrator in `zone1`.
+struct Local;
+
+#[async_trait]
+impl Pods for Local {
+    fn instance(&self, name: &str) -> Option<(String, Option<IpAddr>)> {
+        ["c-0", "c-1"].contains(&name).then(|| ("c".to_owned(), Some(Ipv4Addr::LOCALHOST.into())))
+    }
+
+    async fn orchestrators(&self, cell: &str) -> Result<Vec<IpAddr>, Error> {
+        Ok(Vec::from_iter((cell == "zone1").then_some(Ipv4Addr::LOCALHOST.into())))
+    }
+}
+
+fn tenant(namespace: &str, cluster: &str, kubernetes: &str) -> Tenant {
+    let [namespace, cluster, kubernetes] = [namespace, cluster, kubernetes].map(str::to_owned);
+    Tenant { namespace, cluster, is_standalone: false, kubernetes, pods: Arc::new(Local) }
 }
 
 /// A cell with its topology at an address.
@@ -248,7 +272,8 @@ async fn only_records_of_the_operator_are_removed() -> anyhow::Result<()> {
     for _ in 0..2 {
         Client.remove_cell(&access, &theirs).await?;
         Client.remove_database(&access, &shard).await?;
-        assert_eq!(server.etcd().list("/").await?, []);
+        let keys: Vec<_> = server.etcd().list("/").await?.into_iter().map(|found| found.key).collect();
+        assert_eq!(keys, [mark_key(ROOT).into_bytes()]);
     }
     Ok(())
 }
@@ -300,7 +325,7 @@ async fn calls_to_an_unreachable_topology_time_out() -> anyhow::Result<()> {
 #[tokio::test]
 async fn etcd_may_require_client_certificates() -> anyhow::Result<()> {
     let pki = Pki::new()?;
-    let server = Server::start_with(Some(&pki)).await?;
+    let server = Server::start_with(Some(&pki), &[]).await?;
     let access = |credentials| access(&server.address, credentials);
     let ours = access(Some(pki.client()?));
     assert_eq!(Client.ensure_cell(&ours, &cell("etcd:2379")).await?, RecordWrite::Created);
@@ -320,7 +345,7 @@ async fn etcd_may_require_client_certificates() -> anyhow::Result<()> {
 #[tokio::test]
 async fn an_invalid_server_certificate_of_etcd_is_rejected() -> anyhow::Result<()> {
     let pki = Pki::new()?;
-    let server = Server::start_with(Some(&pki)).await?;
+    let server = Server::start_with(Some(&pki), &[]).await?;
     let access = access(&server.address, Some(pki.client()?));
     for (identity, expected) in [
         (pki.authority.server_named(&["etcd.example"])?, "certificate not valid for name"),
@@ -342,7 +367,7 @@ async fn an_invalid_server_certificate_of_etcd_is_rejected() -> anyhow::Result<(
 async fn only_the_internal_certificate_of_the_cluster_is_accepted() -> anyhow::Result<()> {
     const NAME: &str = "multigres.c.ns.svc";
     let (pki, topology) = (Pki::new()?, Server::start().await?);
-    let component = Server::start_with(Some(&pki)).await?;
+    let component = Server::start_with(Some(&pki), &[]).await?;
     present(component.dir.path(), &pki.authority.server_named(&[NAME])?)?;
     Client.ensure_cell(&topology.access(), &cell(&topology.address)).await?;
     let (host, port) = component.address.split_once(':').context("an address with a port")?;
@@ -388,7 +413,7 @@ fn pooler(id: &Id, shard: &str, r#type: PoolerType) -> MultiPooler {
         }),
         r#type: r#type.into(),
         serving_status: PoolerServingStatus::Serving.into(),
-        hostname: "localhost".to_owned(),
+        hostname: "c-0.ns.svc.cluster.local".to_owned(),
         // Only root may listen on this port, so the pooler is unreachable.
         port_map: [("grpc".to_owned(), 1)].into(),
     }
@@ -411,8 +436,8 @@ async fn an_unreachable_pooler_is_named_and_stays_registered() -> anyhow::Result
     let roles = Client.roles(&access, &shard).await;
     assert_eq!((roles.primary, roles.serving_writes), (None, Truth::Unknown));
     assert_eq!(roles.initialized, Truth::Unknown, "one that does not answer may have data");
-    assert_eq!(roles.unseen, ["pooler localhost"]);
-    assert_eq!(roles.members["localhost"].id, ours);
+    assert_eq!(roles.unseen, ["pooler c-0"]);
+    assert_eq!(roles.members["c-0"].id, ours);
 
     // The leader, which is unknown, may still rely on the pooler's copies of commits.
     let error = Client.remove_pooler(&access, &shard, &ours).await.unwrap_err();
@@ -433,7 +458,7 @@ async fn recovery_calls_an_orchestrator_of_the_cell() -> anyhow::Result<()> {
     assert_eq!(error.to_string(), "an orchestrator of cell zone1 is not registered");
 
     let gone = MultiOrch {
-        hostname: "localhost".to_owned(),
+        hostname: "127.0.0.1".to_owned(),
         port_map: [("grpc".to_owned(), 1)].into(),
         ..MultiOrch::default()
     };

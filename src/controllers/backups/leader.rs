@@ -74,8 +74,7 @@ mod tests {
     async fn a_failover_interrupts_a_running_backup_call() {
         let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
         let shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
-        let global =
-            Access { address: String::new(), root: String::new(), credentials: None, components: None };
+        let global = Access::new(crate::topology::testing::tenant(), &shard.global_topology, None);
         for (seen, term, is_finished) in [
             (vec![Some(3)], Some(3), true),
             (vec![Some(3)], None, true),

@@ -12,6 +12,7 @@ use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatu
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::mark::Mark;
 use crate::backup::limit::FullBackup;
 use crate::backup::{BackupWait, ROLLOUT_TIMEOUT, Rollout};
 use crate::controllers::stores::Waker;
@@ -64,6 +65,8 @@ pub struct KnownBackups {
     pub is_begun: bool,
     /// State of the WAL archive.
     pub archive: Archive,
+    /// The mark of the prefix, if the backups are in a bucket.
+    pub mark: Mark,
 }
 
 /// The work that is due on a repository.

@@ -13,7 +13,7 @@ use crate::observe::{JobRun, ObjectKey};
 /// its volume is full.
 const JOB_TIMEOUT: SignedDuration = SignedDuration::from_hours(24);
 
-/// True while a Job reads the backups of a shard's database.
+/// True while a Job reads the backups of a shard.
 pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
     let namespace = shard.namespace_str();
     let runs = |job: &str| {
@@ -25,12 +25,14 @@ pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
     runs(&shard.spec.names().drill()) || restored.any(|other| runs(&other.spec.names().restore()))
 }
 
-/// True if a shard is restored from a backup of the source's database.
+/// True if a shard is restored from a backup of the source.
 fn is_restored_from(shard: &MultiShard, source: &MultiShard) -> bool {
-    let from = shard.spec.restore_from.as_deref();
-    let named = from.map(|from| from.source(&shard.spec.cluster, &shard.spec.database));
+    let Some(from) = shard.spec.restore_from.as_deref() else { return false };
+    let (own, theirs) = (&shard.spec, &source.spec);
     shard.namespace() == source.namespace()
-        && named == Some((source.spec.cluster.as_str(), source.spec.database.as_str()))
+        && from.source(&own.cluster, &own.database) == (theirs.cluster.as_str(), theirs.database.as_str())
+        && own.table_group == theirs.table_group
+        && *from.shard.as_ref().unwrap_or(&own.shard) == theirs.shard
 }
 
 fn is_running(job: JobRun, now: Timestamp) -> bool {
@@ -71,6 +73,26 @@ mod tests {
         ] {
             let restored = shard(namespace, "restored", &restore_from);
             assert_eq!(is_restored_from(&restored, &source), expected, "{namespace} {restore_from}");
+        }
+    }
+
+    #[test]
+    fn each_shard_waits_only_for_its_own_reader() {
+        let placed = |mut shard: MultiShard, (group, range): (&str, &str)| {
+            (shard.spec.table_group, shard.spec.shard) = (group.to_owned(), range.to_owned());
+            shard
+        };
+        let source = placed(shard("ns", "orders", &Value::Null), ("tg", "0-80"));
+        for (place, range, expected) in [
+            (("tg", "0-80"), None, true),
+            (("tg", "80-inf"), None, false),
+            (("other", "0-80"), None, false),
+            (("tg", "0-inf"), Some("0-80"), true),
+            (("tg", "0-80"), Some("80-inf"), false),
+        ] {
+            let restored =
+                placed(shard("ns", "restored", &json!({"database": "orders", "shard": range})), place);
+            assert_eq!(is_restored_from(&restored, &source), expected, "{place:?} {range:?}");
         }
     }
 

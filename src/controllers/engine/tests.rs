@@ -12,6 +12,8 @@ use crate::topology::Absent;
 mod broken;
 mod certificates;
 mod ending;
+mod foreign;
+mod logins;
 mod new_objects;
 mod pod_monitors;
 mod server;

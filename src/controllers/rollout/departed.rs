@@ -35,7 +35,7 @@ pub async fn deregister_removed_poolers(
         return;
     }
     let about = shard.object_ref(&());
-    for (pod, member) in own_members(shard, cx, roles) {
+    for (pod, member) in &roles.members {
         let Some(departure) = departure(pod, member, expected) else { continue };
         match remove(shard, cx, &member.id, departure).await {
             Ok(()) => {
@@ -45,16 +45,6 @@ pub async fn deregister_removed_poolers(
             Err(trouble) => tracing::warn!(pod, trouble.message, "not removed from the topology"),
         }
     }
-}
-
-/// The registered poolers of a shard that run, or ran, in this namespace. The operator never removes others.
-pub fn own_members<'r>(
-    shard: &MultiShard,
-    cx: &Context,
-    roles: &'r Roles,
-) -> Vec<(&'r String, &'r PoolerState)> {
-    let suffix = format!(".{}.svc.{}", shard.namespace_str(), cx.environment.cluster_domain);
-    roles.members.iter().filter(|(_, member)| member.hostname.ends_with(&suffix)).collect()
 }
 
 /// A pod whose pooler is registered in a cell. None if the whole cluster is being deleted. Shards that are being
@@ -73,10 +63,9 @@ pub async fn registered_in(cell: &MultiCell, cx: &Context, global: &Access) -> O
         // The topology lists the poolers even if the credentials to ask them are missing.
         let access = topology::of_shard(&shard, cx).await.unwrap_or_else(|_| global.clone());
         let roles = cx.topology.roles(&access, &shard.spec).await;
-        let members = own_members(&shard, cx, &roles);
-        let found = members.iter().find(|(_, member)| member.id.cell == cell.spec.cell);
+        let found = roles.members.into_iter().find(|(_, member)| member.id.cell == cell.spec.cell);
         if let Some((pod, _)) = found {
-            return Some((*pod).clone());
+            return Some(pod);
         }
     }
     None

@@ -3,6 +3,9 @@
 pub struct KeyValue {
     #[prost(bytes = "vec", tag = "1")]
     pub key: ::prost::alloc::vec::Vec<u8>,
+    /// Keys that were created later have higher revisions.
+    #[prost(int64, tag = "2")]
+    pub create_revision: i64,
     /// Changes with every write.
     #[prost(int64, tag = "3")]
     pub mod_revision: i64,

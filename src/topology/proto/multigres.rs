@@ -429,12 +429,23 @@ pub struct ExpireBackupsResponse {
     #[prost(string, repeated, tag = "1")]
     pub expired_backup_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ExecuteQueryRequest {
     #[prost(string, tag = "1")]
     pub query: ::prost::alloc::string::String,
     #[prost(message, optional, tag = "2")]
     pub target: ::core::option::Option<Target>,
+    #[prost(message, optional, tag = "5")]
+    pub options: ::core::option::Option<ExecuteOptions>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ExecuteOptions {
+    /// Settings of the session in which the query runs.
+    #[prost(btree_map = "string, string", tag = "1")]
+    pub session_settings: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Target {

@@ -57,7 +57,7 @@ fn record(name: &str, r#type: PoolerType) -> Registered<MultiPooler> {
         r#type: r#type.into(),
         ..MultiPooler::default()
     };
-    Registered::new(record, None)
+    Registered::local(record)
 }
 
 fn silent(name: &str, r#type: PoolerType) -> ObservedPooler {

@@ -93,6 +93,13 @@ impl Server {
         Client::new(service, "default")
     }
 
+    /// A server with the same objects, and without watches, for another process.
+    pub fn copy(&self) -> Self {
+        let state = self.state();
+        let copy = State { version: state.version, objects: state.objects.clone(), ..State::default() };
+        Self(Arc::new(Mutex::new(copy)))
+    }
+
     /// Creates an object, as a user does.
     pub fn create(&self, resource: &str, object: Value) {
         let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default().to_owned();
@@ -133,6 +140,15 @@ impl Server {
         self.state().last_page.cancel();
     }
 
+    /// Answers for the namespace `kube-system`. Unless a test has created it, the operator may not read it.
+    fn identity(&self) -> Answer {
+        let found = self.get("namespaces", "", "kube-system");
+        found.map_or_else(
+            || refused(StatusCode::FORBIDDEN, "Forbidden"),
+            |found| json_of(StatusCode::OK, &found),
+        )
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap()
     }
@@ -143,6 +159,9 @@ impl Server {
         let body: Value = serde_json::from_slice(&body).unwrap_or_default();
         let target = Target::of(head.uri.path());
         let query = head.uri.query().unwrap_or_default();
+        if head.uri.path().ends_with("/namespaces/kube-system") {
+            return self.identity();
+        }
         if target.resource == "events" {
             return json_of(StatusCode::CREATED, &body);
         }

@@ -194,10 +194,7 @@ impl Topology for Leaving {
         let mut roles = Roles::default();
         if access.components.is_some() && !self.0.load(SeqCst) {
             let id = Id { cell: "us-east-1".to_owned(), ..Id::default() };
-            let hostname = "instance.shop.svc.cluster.local".to_owned();
-            roles
-                .members
-                .insert("instance".to_owned(), PoolerState { id, hostname, ..PoolerState::default() });
+            roles.members.insert("instance".to_owned(), PoolerState { id, ..PoolerState::default() });
         }
         roles
     }

@@ -1,0 +1,4 @@
+# Prints the error in $said, the output of pgBackRest, and the code of the bucket's answer.
+cause() {
+    printf '%s\n' "$said" | sed -n 's/:$//; s/.*ERROR: \[[0-9]*\]: //p; s|.*<Code>\([A-Za-z]*\)</Code>.*|\1|p' | uniq | paste -sd ' ' -
+}

@@ -1,0 +1,155 @@
+//! The script that marks the prefix of a shard's backups with its owner.
+//!
+//! A new shard runs it before it writes anything, in the check of its bucket or in the Job of its restore. Afterwards,
+//! the primary runs it from time to time.
+
+use multigres_crds::v1alpha1::{MultiShard, Truth};
+
+use super::Manifest;
+use crate::topology::Owner;
+
+/// Exit code of the script if the prefix has the mark of another owner.
+pub const FOREIGN: u8 = 3;
+/// Key of the script in the ConfigMap of a shard.
+const FILE: &str = "mark_bucket.sh";
+const SCRIPT: &str = concat!(include_str!("bucket_errors.sh"), include_str!("mark_bucket.sh"));
+/// The settings with which PostgreSQL archives its WAL.
+const ARCHIVE_SETTINGS: &str = "/data/pgbackrest/pgbackrest.conf";
+
+/// Adds the script to the ConfigMap of a new shard with a bucket. It is not built with the ConfigMap, because only a
+/// running operator knows its Kubernetes cluster.
+pub fn add_script(shard: &MultiShard, owner: &Owner, manifests: &mut [Manifest]) {
+    let has_data = shard.status.as_ref().is_some_and(|status| status.initialized == Truth::True);
+    if has_data || shard.spec.backup.s3.is_none() {
+        return;
+    }
+    let name = shard.spec.names().pg_hba();
+    for manifest in
+        manifests.iter_mut().filter(|found| found.resource.kind == "ConfigMap" && found.name == name)
+    {
+        manifest.set_file(FILE, for_new_shard(owner));
+    }
+}
+
+fn for_new_shard(owner: &Owner) -> String {
+    format!("OWNER={owner} IS_NEW=yes\n{SCRIPT}")
+}
+
+/// The script for a process of PostgreSQL.
+pub fn for_primary(owner: &Owner) -> String {
+    format!("OWNER={owner} IS_NEW=\nexport PGBACKREST_CONFIG={ARCHIVE_SETTINGS}\n{SCRIPT}")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt;
+    use std::path::Path;
+    use std::process::{Child, Command, Stdio};
+
+    use serde_json::json;
+    use tempfile::TempDir;
+
+    use super::*;
+    use crate::build::{Build, Environment};
+
+    /// A pgBackRest with the directory `p` as its bucket, in which no empty directories exist. `$DURING` runs while it
+    /// writes.
+    const PGBACKREST: &str = r#"#!/bin/sh
+case $1 in
+repo-ls) ls "p/${2:-}" 2>/dev/null || true ;;
+repo-rm) rm -r "p/$3"; rmdir "p/${3%/*}" ;;
+*) eval "$DURING"; mkdir -p "${1#*=/}" ;;
+esac"#;
+
+    /// A bucket with these directories.
+    fn bucket(directories: &str) -> TempDir {
+        let bucket = tempfile::tempdir().unwrap();
+        for (name, text) in [("pgbackrest", PGBACKREST), ("initdb", "#!/bin/sh")] {
+            fs::write(bucket.path().join(name), text).unwrap();
+            fs::set_permissions(bucket.path().join(name), fs::Permissions::from_mode(0o755)).unwrap();
+        }
+        for directory in directories.split_whitespace().chain(["owner", "../data"]) {
+            fs::create_dir_all(bucket.path().join("p").join(directory)).unwrap();
+        }
+        bucket
+    }
+
+    fn start(bucket: &Path, script: &str, during: &str) -> Child {
+        Command::new("sh")
+            .args(["-c", &script.replace("/data", "data")])
+            .current_dir(bucket)
+            .env("PATH", format!(".:{}", std::env::var("PATH").unwrap()))
+            .envs([("PGBACKREST_REPO1_PATH", "/p"), ("DURING", during)])
+            .stdout(Stdio::null())
+            .spawn()
+            .unwrap()
+    }
+
+    fn marks(bucket: &Path) -> String {
+        let entries = fs::read_dir(bucket.join("p/owner")).unwrap();
+        let mut marks: Vec<_> =
+            entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+        marks.sort();
+        marks.join(" ")
+    }
+
+    #[test]
+    fn a_prefix_is_marked_unless_it_is_that_of_another_database() {
+        let (own, unsure) = (Owner::new("ns", "c", "1"), Owner::new("ns", "c", ""));
+        let (new, primary) = (for_new_shard(&own), for_primary(&own));
+        for (what, script, before, during, code, after) in [
+            ("empty", &new, "", "", 0, "ns_c_1"),
+            ("created again", &new, "owner/ns_c_1/x", "", 0, "ns_c_1"),
+            ("unmarked backups of another", &new, "backup", "", 0, ""),
+            ("own unmarked backups", &primary, "backup", "", 0, "ns_c_1"),
+            ("nothing to write", &primary, "owner/ns_c_1/x", "exit 1", 0, "ns_c_1"),
+            ("read-only", &primary, "", "exit 1", 1, ""),
+            ("another namespace", &new, "owner/other_c_1/x", "", FOREIGN, "other_c_1"),
+            ("another Kubernetes", &primary, "backup owner/ns_c_2/x", "", FOREIGN, "ns_c_2"),
+            ("half handed over", &primary, "owner/ns_c_1/x owner/ns_c_2/x", "", FOREIGN, "ns_c_1 ns_c_2"),
+            ("an incomplete mark", &primary, "owner/ns_c_/x", "", 0, "ns_c_ ns_c_1"),
+            ("an unknown Kubernetes", &for_primary(&unsure), "owner/ns_c_1/x", "", 0, "ns_c_1"),
+            ("another is faster", &new, "", "mkdir -p p/owner/other_c_1/x", FOREIGN, "other_c_1"),
+            // The entry of an instance that has won stays.
+            ("it is late", &new, "owner/ns_c_1/x", "mkdir -p p/owner/o_c_1/x", FOREIGN, "ns_c_1 o_c_1"),
+        ] {
+            let bucket = bucket(before);
+            let ended = start(bucket.path(), script, during).wait().unwrap();
+            assert_eq!((ended.code(), marks(bucket.path())), (Some(code.into()), after.to_owned()), "{what}");
+        }
+        assert!(!SCRIPT.contains("$mark$"), "this ends the text in SQL");
+    }
+
+    /// Both have found the prefix empty before either writes.
+    #[test]
+    fn two_new_clusters_never_both_get_a_prefix() {
+        let bucket = bucket("");
+        let contenders = [("a", "b"), ("b", "a")].map(|(own, other)| {
+            let during = format!("touch {own}; until [ -e {other} ]; do sleep 0.01; done");
+            (own, start(bucket.path(), &for_new_shard(&Owner::new(own, "c", "1")), &during))
+        });
+        let won =
+            contenders.map(|(own, mut child)| child.wait().unwrap().success().then(|| format!("{own}_c_1")));
+        let winners: Vec<String> = won.into_iter().flatten().collect();
+        assert!(winners.len() <= 1, "{winners:?}");
+        assert_eq!(marks(bucket.path()), winners.concat());
+    }
+
+    #[test]
+    fn only_new_shards_with_a_bucket_get_the_script() {
+        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
+        let scripts = |shard: &MultiShard| {
+            let built = shard.build(&Environment::default());
+            let mut manifests = built.clone();
+            add_script(shard, &Owner::new("ns", "c", "1"), &mut manifests);
+            manifests.iter().filter(|manifest| !built.contains(manifest)).count()
+        };
+        assert_eq!(scripts(&shard), 0);
+        shard.spec.backup = serde_json::from_value(json!({"s3": {"bucket": "b", "region": "r"}})).unwrap();
+        assert_eq!(scripts(&shard), 1);
+        shard.status = serde_json::from_value(json!({"initialized": "True"})).unwrap();
+        assert_eq!(scripts(&shard), 0);
+    }
+}

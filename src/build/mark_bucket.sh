@@ -1,0 +1,63 @@
+# Marks the repository of a shard as that of $OWNER. $IS_NEW is not empty while the shard has no data. If the script fails,
+# it prints what to do. Its exit code is 3 if the repository has the mark of another owner.
+#
+# A mark is a directory owner/NAMESPACE_CLUSTER_KUBERNETES with any file in it. Buckets are not asked to compare and swap:
+# each contender writes its own entry, looks again, and withdraws if it sees another owner. So at most one of them stays.
+set -fu
+export PGBACKREST_STANZA=multigres PGBACKREST_LOG_LEVEL_CONSOLE=error PGBACKREST_LOG_LEVEL_FILE=off
+path=${PGBACKREST_REPO1_PATH:-$(sed -n 's/^repo1-path=//p' "$PGBACKREST_CONFIG")}
+
+fail() {
+    printf '%s\n' "$1"
+    exit "${2:-1}"
+}
+
+list() {
+    said=$(pgbackrest repo-ls "$@" 2>&1) ||
+        fail "its bucket cannot be read: $(cause). Create the bucket, or correct the credentials or their permissions"
+}
+
+# Sets $own to the most complete mark of the owner, and $stranger to that of another. The last part may be unknown.
+look() {
+    list owner
+    own= stranger=
+    for mark in $(printf '%s\n' "$said" | tr -c 'A-Za-z0-9._\n-' '?' | cut -c 1-200); do
+        if [ "$mark" = "$OWNER" ] || [ "${mark%_*}_" = "$OWNER" ]; then
+            own=$OWNER
+        elif [ "$mark" = "${OWNER%_*}_" ]; then
+            own=${own:-$mark}
+        else
+            stranger=$mark
+        fi
+    done
+}
+
+refuse() {
+    fail "$path is marked as the repository of $stranger. Use another keyPrefix, or hand it over to $OWNER; see docs/security.md" 3
+}
+
+look
+[ -z "$stranger" ] || refuse
+if [ -n "$IS_NEW" ]; then
+    # Existing backups go to the database that has their data, not to a new one.
+    list
+    ! printf '%s\n' "$said" | grep -qx 'archive\|backup' || exit 0
+elif [ "$own" = "$OWNER" ]; then
+    exit 0
+fi
+
+work=$(mktemp -d /data/mark-XXXXXXXXXX) || fail 'the data volume cannot be written'
+trap 'rm -rf "$work"' EXIT
+entry=owner/$OWNER/${work##*-}
+# Only the creation of a stanza writes a file in every version of pgBackRest. It needs a data directory.
+data=${PGDATA:-$work}
+if [ ! -e "$data/global/pg_control" ]; then
+    data=$work/empty
+    initdb --no-sync --no-locale --auth=reject --pgdata="$data" >/dev/null || fail 'initdb has failed'
+fi
+said=$(pgbackrest --repo1-path="$path/$entry" --pg1-path="$data" --lock-path="$work" --no-online stanza-create 2>&1) ||
+    fail "its bucket cannot be written: $(cause). Allow the credentials to write to $path"
+look
+[ -n "$stranger" ] || exit 0
+pgbackrest repo-rm --recurse "$entry" >/dev/null 2>&1
+refuse

@@ -1,0 +1,152 @@
+//! Keeps a shard away from backups that belong to another cluster.
+
+use std::time::Duration;
+
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::{MultiShard, condition};
+use tokio::time::Instant;
+
+use super::task_context;
+use super::tasks::TaskContext;
+use crate::backup::BACKED_UP;
+use crate::controllers::context::Context;
+use crate::events::EventReason;
+use crate::reason::Reason;
+use crate::status::Trouble;
+use crate::topology::{Error, Roles};
+
+/// Longest time between a check and a backup or an expiry, and between checks that do not confirm the owner.
+const FRESH: Duration = Duration::from_mins(1);
+/// Interval of the checks otherwise.
+const CHECK_INTERVAL: Duration = Duration::from_hours(1);
+/// Number of failed checks in a row after which they are reported. Single ones fail in failovers.
+const PATIENCE: u32 = 10;
+
+/// What is known about the mark of a shard's prefix.
+#[derive(Debug, Default)]
+pub struct Mark {
+    /// Start of the last check.
+    tried: Option<Instant>,
+    state: State,
+    /// Number of checks that have failed since the last answer.
+    failures: u32,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+enum State {
+    #[default]
+    Unknown,
+    Own,
+    /// What is wrong, and what to do.
+    Foreign(String),
+}
+
+impl Mark {
+    fn is_due(&self, writes: bool) -> bool {
+        let interval = if writes || self.state != State::Own { FRESH } else { CHECK_INTERVAL };
+        self.tried.is_none_or(|tried| tried.elapsed() >= interval)
+    }
+
+    /// Counts a failed check. Returns true if it is time to report the failures.
+    fn count_failure(&mut self) -> bool {
+        self.failures += 1;
+        self.failures.is_multiple_of(PATIENCE)
+    }
+
+    /// Until a check has confirmed the owner again, it is unknown, also if the check is cancelled.
+    fn begin_check(&mut self) {
+        self.tried = Some(Instant::now());
+        if self.state == State::Own {
+            self.state = State::Unknown;
+        }
+    }
+}
+
+/// The problem if the prefix of a shard has a foreign mark. Until that is checked, the status counts.
+pub fn foreign_prefix(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
+    shard.spec.backup.s3.as_ref()?;
+    let message = match cx.backups.known(shard.uid_str(), |known| known.mark.state.clone()) {
+        State::Own => return None,
+        State::Foreign(message) => message,
+        State::Unknown => {
+            let said = condition(&shard.status.as_ref()?.conditions, BACKED_UP)?;
+            (said.reason == Reason::ForeignBackups.as_str()).then(|| said.message.clone())?
+        }
+    };
+    Some(Trouble::lasting(Reason::ForeignBackups, message))
+}
+
+/// The problem if the topology root or the prefix of a shard belongs to another cluster.
+pub fn stranger(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
+    cx.foreign_roots.get(shard.uid_str()).or_else(|| foreign_prefix(shard, cx))
+}
+
+/// True if the last check has confirmed that the backups belong to the shard. A volume always does.
+pub fn is_confirmed(shard: &MultiShard, cx: &Context) -> bool {
+    shard.spec.backup.s3.is_none()
+        || cx.backups.known(shard.uid_str(), |known| known.mark.state == State::Own)
+}
+
+/// Lets the primary check the mark, if that is due, or if the caller `writes` and the last check is not fresh. Returns
+/// true in that case. The end of the check triggers the next reconciliation.
+pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, writes: bool) -> bool {
+    let uid = shard.uid_str();
+    let (Some(primary), Some(_)) = (&roles.primary, &shard.spec.backup.s3) else { return false };
+    if cx.foreign_roots.contains(uid) || !cx.backups.known(uid, |known| known.mark.is_due(writes)) {
+        return false;
+    }
+    if let Some(context) = task_context(shard, cx).await
+        && let Some(task) = cx.backups.begin(shard, &[primary], false)
+    {
+        cx.backups.known(uid, |known| known.mark.begin_check());
+        context.clone().run(task, context.mark());
+    }
+    true
+}
+
+impl TaskContext {
+    async fn mark(self) {
+        let state = match self.topology.mark_backups(&self.global, &self.shard).await {
+            Ok(None) | Err(Error::Absent) => State::Own,
+            Ok(Some(why)) => State::Foreign(format!("Backups, their expiry and new instances wait: {why}.")),
+            Err(error) => {
+                tracing::warn!(shard = self.about.name, %error, "no backup expires until its owner is known");
+                if self.backups.known(&self.uid, |known| known.mark.count_failure()) {
+                    let note = format!("No backup expires until the owner of the prefix is known: {error}");
+                    self.events.warning(&self.about, EventReason::BackupsNotExpired, note).await;
+                }
+                return;
+            }
+        };
+        self.backups.known(&self.uid, |known| known.mark = Mark { state, failures: 0, ..known.mark });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_mark_is_checked_again_before_a_write() {
+        let foreign = || State::Foreign(String::new());
+        assert!(Mark::default().is_due(false));
+        for (state, minutes, writes, expected) in [
+            (State::Own, 0, true, false),
+            (State::Own, 1, true, true),
+            (State::Own, 59, false, false),
+            (State::Own, 60, false, true),
+            (State::Unknown, 1, false, true),
+            (foreign(), 0, false, false),
+            (foreign(), 1, false, true),
+        ] {
+            let mark = Mark { tried: Some(Instant::now()), state, failures: 0 };
+            tokio::time::advance(Duration::from_mins(minutes)).await;
+            assert_eq!(mark.is_due(writes), expected, "{mark:?} after {minutes} min");
+        }
+        for (state, expected) in [(State::Own, State::Unknown), (foreign(), foreign())] {
+            let mut mark = Mark { tried: None, state, failures: 0 };
+            mark.begin_check();
+            assert_eq!(mark.state, expected);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! Lets the primary of a shard check and write the mark of its backups.
+//!
+//! The operator itself does not connect to buckets. PostgreSQL has the program, the identity and the network with which
+//! it archives its WAL there, so no further pod is needed, and none restarts.
+
+use std::time::Duration;
+
+use super::proto::multigres::MultiPooler;
+use super::registered::Registered;
+use super::{Error, Owner, sql};
+use crate::build::bucket_mark;
+
+/// File with the output of the script, and its exit code in the last line.
+const RESULT: &str = "/data/bucket-mark";
+/// Longest duration of the script.
+const BOUND: Duration = Duration::from_secs(30);
+
+/// Marks the prefix of a shard, unless it has a foreign mark. In that case, returns what to do.
+pub async fn mark(primary: &Registered<MultiPooler>, owner: &Owner) -> Result<Option<String>, Error> {
+    let program = format!("(\n{}) >{RESULT} 2>&1; echo $? >>{RESULT}", bucket_mark::for_primary(owner));
+    sql::execute(primary, format!("copy (select where false) to program $mark${program}$mark$"), BOUND)
+        .await?;
+    let result = sql::execute(primary, format!("select pg_catalog.pg_read_file('{RESULT}')"), BOUND).await?;
+    verdict(&result.unwrap_or_default())
+}
+
+fn verdict(result: &str) -> Result<Option<String>, Error> {
+    let mut lines = result.lines().rev();
+    let (code, message) = (lines.next().and_then(|code| code.parse().ok()), lines.next().unwrap_or_default());
+    match code {
+        Some(0) => Ok(None),
+        Some(bucket_mark::FOREIGN) => Ok(Some(message.to_owned())),
+        _ => Err(Error::Invalid { what: "the mark of the backups".to_owned(), why: message.to_owned() }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_script_that_has_succeeded_confirms_the_owner() {
+        for (result, expected) in [
+            ("0\n", Some(None)),
+            ("a warning\nit is marked\n3\n", Some(Some("it is marked"))),
+            ("its bucket cannot be read\n1\n", None),
+            ("", None),
+        ] {
+            assert_eq!(verdict(result).ok().as_ref().map(Option::as_deref), expected, "{result}");
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! Decides who owns a topology root, and keeps the mark that says so.
+//!
+//! A mark also covers the roots below it, such as those of cells and units, unless they have their own.
+
+use prost::Message;
+use tonic::Code;
+
+use super::desired::mark_key;
+use super::etcd::Etcd;
+use super::proto::etcd::KeyValue;
+use super::proto::multigres::{Cell, MultiPooler, PoolerType};
+use super::tenant::Host;
+use super::{ATTEMPTS, Access, Error, Owner};
+
+/// Fails with [`Error::Foreign`] if a root belongs to another owner. Writes nothing.
+pub async fn check(access: &Access, etcd: &Etcd) -> Result<(), Error> {
+    let found = etcd.get(&mark_key(&access.root)).await?;
+    next_mark(access, etcd, found.as_ref()).await.map(drop)
+}
+
+/// Like [`check`], and marks the root as the tenant's.
+pub async fn claim(access: &Access, etcd: &Etcd) -> Result<(), Error> {
+    let key = mark_key(&access.root);
+    for _ in 0..ATTEMPTS {
+        let found = etcd.get(&key).await?;
+        let Some(mark) = next_mark(access, etcd, found.as_ref()).await? else { return Ok(()) };
+        let revision = found.map_or(0, |found| found.mod_revision);
+        if etcd.put_if(&key, mark.to_string().into(), revision).await? {
+            tracing::info!(root = access.root, %mark, "marked the topology root");
+            return Ok(());
+        }
+    }
+    Err(Error::Conflict { key })
+}
+
+/// Removes the tenant's mark if the root has no records of cells and databases.
+pub async fn release(access: &Access, etcd: &Etcd) -> Result<(), Error> {
+    let (keys, key) = (below(access, etcd).await?, mark_key(&access.root));
+    let is_used = ["/Cell", "/Database"].iter().any(|file| named(&keys, file).next().is_some());
+    let mark = keys.iter().find(|found| found.key == key.as_bytes());
+    if let Some(mark) = mark.filter(|mark| !is_used && agreed(access, mark).is_some()) {
+        etcd.delete_if(&key, mark.mod_revision).await?;
+    }
+    Ok(())
+}
+
+/// The mark that must replace the one that was found, if any.
+async fn next_mark(access: &Access, etcd: &Etcd, found: Option<&KeyValue>) -> Result<Option<Owner>, Error> {
+    let own = access.tenant.owner();
+    let above = if found.is_none() { mark_above(access, etcd).await? } else { None };
+    let nearest = found.or(above.as_ref());
+    if let Some(owner) = nearest.and_then(|mark| agreed(access, mark)) {
+        // A mark gets the parts that were unknown when it was written.
+        let is_incomplete = found.is_some_and(|mark| Owner::parse(&mark.value).as_ref() != Some(&owner));
+        return Ok(is_incomplete.then_some(owner));
+    }
+    if is_at_home(access, etcd).await {
+        return Ok(Some(own));
+    }
+    let stranger = match found {
+        Some(mark) => Some(own.describe(&mark.value)),
+        None => user(access, etcd, above.as_ref()).await?,
+    };
+    match stranger {
+        Some(whose) => Err(Error::Foreign { root: access.root.clone(), whose, own: own.to_string() }),
+        None => Ok(Some(own)),
+    }
+}
+
+/// The owner, if a mark is the tenant's.
+fn agreed(access: &Access, mark: &KeyValue) -> Option<Owner> {
+    Owner::parse(&mark.value)?.merged(&access.tenant.owner())
+}
+
+/// The nearest mark above a root. Users of a shared etcd may lack the permission to read there.
+async fn mark_above(access: &Access, etcd: &Etcd) -> Result<Option<KeyValue>, Error> {
+    let mut path = access.root.as_str();
+    while let Some((parent, _)) = path.rsplit_once('/') {
+        match etcd.get(&mark_key(parent)).await {
+            Ok(None) => path = parent,
+            Err(Error::Refused { code: Code::PermissionDenied, .. }) => break,
+            found => return found,
+        }
+    }
+    Ok(None)
+}
+
+/// True if the etcd was created for the tenant. Nobody can take a root away from it by being faster there.
+async fn is_at_home(access: &Access, etcd: &Etcd) -> bool {
+    let tenant = &access.tenant;
+    if tenant.is_standalone || !tenant.has_address(&access.address) {
+        return false;
+    }
+    let members = etcd.state().await.map(|state| state.members).unwrap_or_default();
+    !members.is_empty() && members.iter().all(|member| tenant.has_member(member) == Some(true))
+}
+
+/// Describes the stranger who uses a root that has no mark itself, if there is one.
+async fn user(access: &Access, etcd: &Etcd, above: Option<&KeyValue>) -> Result<Option<String>, Error> {
+    let keys = below(access, etcd).await?;
+    if let Some(pooler) = first_pooler(access, &keys).await? {
+        let is_own = match access.tenant.host(&pooler.hostname) {
+            Host::Own(_) => true,
+            Host::Neighbor => access.tenant.is_standalone,
+            Host::Foreign => false,
+        };
+        return Ok((!is_own).then(|| "another cluster, whose pods are registered there".to_owned()));
+    }
+    let file = mark_key("");
+    let foreign = above.or_else(|| named(&keys, &file).find(|mark| agreed(access, mark).is_none()));
+    Ok(foreign.map(|mark| access.tenant.owner().describe(&mark.value)))
+}
+
+/// The pooler that decides who owns a root without a mark: the oldest one in the oldest cell that has any.
+async fn first_pooler(access: &Access, keys: &[KeyValue]) -> Result<Option<MultiPooler>, Error> {
+    // If this is the root of a cell, poolers that were shut down remain from a cluster that is gone.
+    if let Some(pooler) = oldest(keys, &access.root).filter(|pooler| pooler.r#type() != PoolerType::Drained) {
+        return Ok(Some(pooler));
+    }
+    let mut cells = records::<Cell>(keys, &format!("{}/cells/", access.root), "/Cell");
+    cells.sort_by_key(|(created, _)| *created);
+    let mut unseen = Ok(None);
+    for (_, cell) in cells {
+        let first = if cell.root.starts_with(&format!("{}/", access.root)) {
+            oldest(keys, &cell.root).map(Ok)
+        } else {
+            let cell = access.of_cell(&cell);
+            let keys = async { below(&cell, &cell.etcd()?).await }.await;
+            keys.map(|keys| oldest(&keys, &cell.root)).transpose()
+        };
+        match first {
+            Some(Ok(pooler)) => return Ok(Some(pooler)),
+            Some(Err(error)) => unseen = Err(error),
+            None => {}
+        }
+    }
+    unseen
+}
+
+/// The pooler that has registered first in the root of a cell. Those that were shut down come last.
+fn oldest(keys: &[KeyValue], root: &str) -> Option<MultiPooler> {
+    let poolers = records::<MultiPooler>(keys, &format!("{root}/poolers/"), "/Pooler").into_iter();
+    let first = poolers.min_by_key(|(created, pooler)| (pooler.r#type() == PoolerType::Drained, *created));
+    first.map(|(_, pooler)| pooler)
+}
+
+/// The readable records of one kind, with the revisions at which they were created.
+fn records<M: Message + Default>(keys: &[KeyValue], directory: &str, file: &str) -> Vec<(i64, M)> {
+    let found = named(keys, file).filter(|found| found.key.starts_with(directory.as_bytes()));
+    found.filter_map(|found| Some((found.create_revision, M::decode(found.value.as_slice()).ok()?))).collect()
+}
+
+fn named<'a>(keys: &'a [KeyValue], file: &'a str) -> impl Iterator<Item = &'a KeyValue> {
+    keys.iter().filter(|found| found.key.ends_with(file.as_bytes()))
+}
+
+async fn below(access: &Access, etcd: &Etcd) -> Result<Vec<KeyValue>, Error> {
+    etcd.list(&format!("{}/", access.root)).await
+}
