@@ -11,7 +11,7 @@ pub fn over_all<'a>(shards: impl IntoIterator<Item = Option<&'a BackupStatus>>) 
     let last_successful = shards.iter().map(|shard| &shard.last_successful).min()?;
     let recoverable =
         shards.iter().map(|shard| shard.earliest_recoverable.as_ref()).collect::<Option<Vec<_>>>();
-    let drills = shards.iter().filter_map(|shard| shard.last_drill.as_ref());
+    let drills = shards.iter().map(|shard| shard.last_drill.as_ref());
     Some(BackupStatus {
         last_successful: last_successful.clone(),
         last_failed: shards.iter().filter_map(|shard| shard.last_failed.clone()).max(),
@@ -19,9 +19,12 @@ pub fn over_all<'a>(shards: impl IntoIterator<Item = Option<&'a BackupStatus>>) 
         full: fewest.full.clone(),
         earliest_recoverable: recoverable.and_then(|times| times.into_iter().max().cloned()),
         next_scheduled: shards.iter().filter_map(|shard| shard.next_scheduled.clone()).min(),
-        // A failed drill takes precedence. Otherwise, the oldest one counts.
+        // A failed drill comes first, then a shard without any, then the oldest drill.
         last_drill: drills
-            .min_by_key(|drill| (drill.result == DrillResult::Passed, drill.time.clone()))
+            .min_by_key(|drill| {
+                let has_failed = drill.is_some_and(|drill| drill.result != DrillResult::Passed);
+                (!has_failed, drill.map(|drill| drill.time.clone()))
+            })?
             .cloned(),
     })
 }
@@ -71,7 +74,8 @@ mod tests {
             ([Some(&early), Some(&late)], Some(&early)),
             ([Some(&late), Some(&failed)], Some(&failed)),
             ([Some(&failed), Some(&early)], Some(&failed)),
-            ([None, Some(&late)], Some(&late)),
+            ([None, Some(&late)], None),
+            ([None, Some(&failed)], Some(&failed)),
             ([None, None], None),
         ] {
             let [one, other] = drills.map(|drill| shard(drill.cloned()));

@@ -16,6 +16,7 @@ mod psql;
 mod report;
 mod restore;
 mod session;
+mod shards;
 mod status;
 mod switchover;
 mod target;

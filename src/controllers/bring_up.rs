@@ -100,7 +100,7 @@ async fn limit(
             if seen.joined { "all instances have joined" } else { "not all instances have joined in time" };
         let of = desired.spec.unit.as_ref().map(|unit| format!(" of {unit}")).unwrap_or_default();
         let note = format!("Orchestrators{of} start in all cells: {why}");
-        cx.events.normal(&cluster.object_ref(&()), EventReason::BringUpEnded, note).await;
+        cx.events.once(&cluster.object_ref(&()), EventReason::BringUpEnded, note).await;
     }
     None
 }

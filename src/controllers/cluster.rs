@@ -20,7 +20,7 @@ use super::controller::Controlled;
 use super::intervals::{POLL_INTERVAL, cache_poll};
 use super::objects::apply;
 use super::stores::{StoredKind, Stores, find};
-use super::{internal_tls, kept_parts, records, shared_gateways, stalled, topology};
+use super::{etcd, internal_tls, kept_parts, lead, records, shared_gateways, stalled, topology};
 use crate::build::{self, Manifest, POD_MONITOR};
 use crate::events::EventReason;
 use crate::observe::{ClusterIndex, ObjectKey, Observed};
@@ -47,6 +47,7 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     let mut children = resolve::children(&cluster);
     let bring_up_ends =
         if paused(&cluster) { None } else { bring_up::limit_to_one_cell(&cluster, &cx, &mut children).await };
+    lead::keep(&cx, &mut children.shards);
     let kept = kept_parts::keep(&cluster, &cx.stores, &mut children);
     let mut manifests = build::manifests(&children);
     manifests.extend(build::pod_monitor(&cluster));
@@ -162,7 +163,13 @@ async fn release_or_delete(
     uid: &str,
 ) -> Result<(), Trouble> {
     let resource = kind.resource();
-    let is_managed = resolve::section_is_managed(&cluster.spec, kind);
+    // The etcd of a cell belongs to the section of the cells.
+    let etcd_of = observed.labels.get(labels::CELL).filter(|_| kind == ChildKind::TopoServer);
+    let is_managed =
+        resolve::section_is_managed(&cluster.spec, etcd_of.map_or(kind, |_| ChildKind::MultiCell));
+    if let Some(cell) = etcd_of.filter(|_| is_managed) {
+        etcd::removal::prepare(cluster, cx, cell).await?;
+    }
     if is_managed && kind == ChildKind::MultiCell && has_registered_instances(cx, key) {
         return Ok(());
     }
@@ -176,7 +183,7 @@ async fn release_or_delete(
         (EventReason::Released, note, cx.applier.release(&resource, key, uid).await)
     };
     result.map_err(|error| Trouble::from(&error))?;
-    cx.events.normal(&cluster.object_ref(&()), reason, note).await;
+    cx.events.once(&cluster.object_ref(&()), reason, note).await;
     Ok(())
 }
 

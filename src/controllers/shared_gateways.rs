@@ -18,10 +18,11 @@ use multigres_crds::{defaults, resolve};
 use multigres_webhooks::report::quote;
 
 use super::context::Context;
-use super::intervals::POLL_INTERVAL;
+use super::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use super::topology;
 use crate::api_error;
 use crate::events::EventReason;
+use crate::observe::Observed;
 use crate::reason::Reason;
 use crate::status::Trouble;
 
@@ -41,6 +42,8 @@ struct Tenants {
     staying: BTreeSet<String>,
     /// Those that have pods there.
     running: BTreeSet<String>,
+    /// Those that have a pod there that does not terminate.
+    living: BTreeSet<String>,
     /// Those whose shard is a unit, and could have been there before.
     units: BTreeSet<String>,
     /// True if the status says that the gateways are shared.
@@ -76,6 +79,12 @@ impl Tenants {
         }
     }
 
+    /// The units whose last pods in the root have begun to terminate. Their successors answer under the same host names,
+    /// so the gateways must lose them before they elect a primary.
+    fn moved(&self) -> BTreeSet<String> {
+        &self.units - &self.living
+    }
+
     fn of(cluster: &MultigresCluster, cx: &Context, shards: &[MultiShard]) -> Self {
         let databases = |are_units: bool| {
             let specs = shards.iter().map(|shard| &shard.spec);
@@ -88,11 +97,12 @@ impl Tenants {
                 && pod.has_label(labels::TABLE_GROUP, defaults::TABLE_GROUP)
                 && pod.has_label(labels::SHARD, defaults::ALL_KEYS)
         });
-        let running = pods.iter().filter_map(|(_, pod)| pod.labels.get(labels::DATABASE));
+        let database = |(_, pod): &(_, Observed)| pod.labels.get(labels::DATABASE).map(ToString::to_string);
         let conditions = cluster.status.as_ref().map_or(&[][..], |status| &status.conditions);
         Self {
             staying: databases(false),
-            running: running.map(ToString::to_string).collect(),
+            running: pods.iter().filter_map(database).collect(),
+            living: pods.iter().filter(|(_, pod)| !pod.deleting).filter_map(database).collect(),
             units: databases(true),
             is_reported: condition(conditions, SHARED_GATEWAYS).is_some(),
         }
@@ -104,13 +114,22 @@ impl Tenants {
 pub async fn reconcile(cluster: &MultigresCluster, cx: &Context, shards: &[MultiShard]) -> Sharing {
     let (tenants, uid) = (Tenants::of(cluster, cx, shards), cluster.uid_str());
     let generation = cluster.metadata.generation.unwrap_or_default();
+    let is_paused = cluster.spec.paused == Some(true);
     let result = match tenants.step() {
         Step::Nothing => return Sharing::default(),
         Step::Report(databases) => Err(shared(&databases)),
-        Step::Await(database) => Err(separating(&format!("database {} has left them", quote(&database)))),
+        Step::Await(database) => {
+            if !is_paused && let Err(trouble) = forget(cluster, cx, &tenants.moved()).await {
+                tracing::warn!(trouble.message, "the poolers of a database that moves are still registered");
+            }
+            let trouble = separating(&format!("database {} has left them", quote(&database)));
+            cx.clean_roots.remove(uid);
+            let next_poll = Some(if is_paused { POLL_INTERVAL } else { FAST_POLL_INTERVAL });
+            return Sharing { trouble: Some(trouble), next_poll };
+        }
         // The cached status may not show yet that this is done.
         Step::CleanUp | Step::Look if cx.clean_roots.get(uid) == Some(generation) => Ok(true),
-        Step::CleanUp if cluster.spec.paused == Some(true) => Err(separating("the cluster is unpaused")),
+        Step::CleanUp if is_paused => Err(separating("the cluster is unpaused")),
         Step::CleanUp => clean_up(cluster, cx, &tenants).await.map(|()| true).map_err(|trouble| {
             separating(&format!("they have restarted, which waits for this: {}", trouble.message))
         }),
@@ -161,10 +180,18 @@ async fn registered(cluster: &MultigresCluster, cx: &Context) -> Result<BTreeSet
     topology::written(cx.topology.registered_databases(&global).await)
 }
 
+async fn forget(
+    cluster: &MultigresCluster,
+    cx: &Context,
+    databases: &BTreeSet<String>,
+) -> Result<(), Trouble> {
+    let global = topology::access(cx, cluster, &resolve::global_topology(cluster)).await?;
+    topology::written(cx.topology.forget_databases(&global, databases).await)
+}
+
 async fn clean_up(cluster: &MultigresCluster, cx: &Context, tenants: &Tenants) -> Result<(), Trouble> {
     let left = &(&registered(cluster, cx).await? | &tenants.units) - &tenants.staying;
-    let global = topology::access(cx, cluster, &resolve::global_topology(cluster)).await?;
-    topology::written(cx.topology.forget_databases(&global, &left).await)?;
+    forget(cluster, cx, &left).await?;
     restart_gateways(cluster, cx)
         .await
         .map_err(|error| Trouble::passing(Reason::ApiServerUnreachable, api_error::message(&error)))?;
@@ -212,7 +239,8 @@ mod tests {
         ] {
             let [staying, running, units] =
                 [staying, running, units].map(|names| names.split_whitespace().map(str::to_owned).collect());
-            assert_eq!(Tenants { staying, running, units, is_reported }.step(), expected, "{what}");
+            let tenants = Tenants { staying, running, units, is_reported, ..Tenants::default() };
+            assert_eq!(tenants.step(), expected, "{what}");
         }
     }
 }

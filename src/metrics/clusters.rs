@@ -300,12 +300,18 @@ fn conditions((labels, cluster): &(ObjectLabels, ObservedCluster)) -> Vec<(Objec
     labeled.collect()
 }
 
-/// The cells of an engine, except those that are being deleted.
+/// The cells of an engine, except those that are being deleted. Those of a unit have the labels of its shard too.
 fn cells(engine: &Watched) -> Vec<(ObjectLabels, Arc<MultiCell>)> {
     let cells = engine.cells.state().into_iter().filter(|cell| exists(cell.as_ref()));
     let labeled = cells.map(|cell| {
         let mut labels = labels(cell.as_ref(), &cell.spec.cluster);
         labels.push(("cell", cell.spec.cell.clone()));
+        if let Some(unit) = &cell.spec.unit {
+            labels.extend([
+                ("database", unit.database.clone()),
+                ("shard", unit.names(&cell.spec.cluster).name()),
+            ]);
+        }
         (labels, cell)
     });
     labeled.collect()

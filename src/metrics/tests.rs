@@ -184,6 +184,32 @@ fn observations_appear_in_the_metrics() {
 }
 
 #[test]
+fn the_gateways_of_each_unit_have_their_own_series() {
+    let mut of_unit = cell();
+    of_unit.metadata.name = Some("prod-orders-a".to_owned());
+    let unit = json!({ "database": "orders", "tableGroup": "big", "shard": "0-80" });
+    of_unit.spec.unit = serde_json::from_value(unit).unwrap();
+    of_unit.status.as_mut().unwrap().gateway_available = Truth::False;
+    let (cells, mut writer) = reflector::store();
+    for cell in [cell(), of_unit] {
+        writer.apply_watcher_event(&Event::Apply(cell));
+    }
+    let metrics = Metrics::new();
+    metrics.clusters().add(Watched { cells, ..watched(&Memories::default()) });
+    let text = metrics.encode().unwrap();
+    let mut series: Vec<&str> =
+        text.lines().filter_map(|line| line.strip_prefix("multigres_operator_gateway_available")).collect();
+    series.sort_unstable();
+    assert_eq!(
+        series,
+        [
+            r#"{namespace="ns",cluster="prod",cell="a",database="orders",shard="prod-orders-big-0-80"} 0"#,
+            r#"{namespace="ns",cluster="prod",cell="a"} 1"#,
+        ]
+    );
+}
+
+#[test]
 fn only_the_leader_exports_metrics_of_clusters() {
     let metrics = Metrics::new();
     let fence = Fence::for_tests().0;
@@ -206,6 +232,7 @@ Every replica serves its metrics on port 8080, path `/metrics`. The chart can cr
   when another replica leads.
 - The metrics of a cluster end when it is deleted.
 - `shard` is the name of the MultiShard.
+- The metrics of the gateways of a [unit](sharding.md#units) also have the labels `database` and `shard`.
 
 | metric | type | labels | meaning |
 |---|---|---|---|

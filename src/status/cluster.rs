@@ -138,10 +138,7 @@ fn current(generation: Option<i64>, reported: Option<(Option<i64>, Truth)>) -> T
 
 fn topology(view: &ClusterView) -> Truth {
     match &view.children.topo_server {
-        Some(topo) => {
-            let reported = topo.status.as_ref().map(|status| (status.observed_generation, status.available));
-            current(topo.metadata.generation, reported)
-        }
+        Some(etcd) => etcd_available(etcd),
         None if view.topology_managed => Truth::False,
         None => view.external_topology,
     }
@@ -155,6 +152,10 @@ fn orchestrator(children: &Children) -> Option<OrchestratorStatus> {
         None => orch_available(children.orch.as_ref()?),
     };
     Some(OrchestratorStatus { available })
+}
+
+fn etcd_available(TopoServer { metadata, status, .. }: &TopoServer) -> Truth {
+    current(metadata.generation, status.as_ref().map(|status| (status.observed_generation, status.available)))
 }
 
 fn orch_available(MultiOrch { metadata, status, .. }: &MultiOrch) -> Truth {
@@ -174,9 +175,11 @@ fn cells(view: &ClusterView) -> BTreeMap<String, CellStatus> {
     };
     let mut cells: BTreeMap<String, CellStatus> = view.expected_cells.iter().map(missing).collect();
     for cell in view.children.cells.iter().filter(|cell| cell.spec.unit.is_none()) {
+        let mut etcds = view.children.cell_topo_servers.iter();
+        let managed = etcds.find(|etcd| etcd.spec.cell.as_ref() == Some(&cell.spec.cell)).map(etcd_available);
         let observed = CellStatus {
             gateway_available: gateway_available(cell),
-            topo_server_available: cell.status.as_ref().and_then(|status| status.topo_server_available),
+            topo_server_available: managed.or_else(|| cell.status.as_ref()?.topo_server_available),
         };
         cells.insert(cell.spec.cell.clone(), observed);
     }

@@ -11,7 +11,8 @@ use serde_json::Value;
 use testbed::{Options, Plugin};
 
 use crate::installation::{Installation, Namespace, eventually};
-use crate::samples::{SMALL, condition, small};
+use crate::samples::{SMALL, condition, converged, small};
+use crate::units::SHARDED;
 
 /// The plugin in a namespace, with the kubeconfig of a user.
 struct Person {
@@ -260,6 +261,29 @@ async fn errors_about_wrong_arguments_suggest_valid_ones() {
         &["switchover", "small", "--yes"],
         "cannot switch over database \"app\": its shard is not ready",
     );
+}
+
+#[tokio::test]
+async fn commands_know_the_shards_of_a_database() {
+    let namespace = small("ctl-shards").await;
+    namespace.apply(&format!("{SMALL}{SHARDED}")).await.unwrap();
+    converged(&namespace, "small").await;
+    let person = Person::of(&namespace);
+    let object: Value = serde_json::from_str(&person.must(&["status", "small", "-o", "json"])).unwrap();
+    let shard = &object["databases"][1]["shards"][1];
+    assert_eq!(shard["address"]["secret"], "small-orders-big-80-inf-connection", "{object:#}");
+    for (pods, expected) in [("instances", 2), ("gateways", 1), ("orchestrators", 1)] {
+        assert_eq!(shard[pods].as_array().unwrap().len(), expected, "{shard:#}");
+    }
+
+    person.fails(&["psql", "small/orders"], "; there is \"big/0-80\" or \"big/80-inf\"");
+    person.fails(&["psql", "small/orders", "--key", "2"], "no primary of shard big/80-inf of database");
+    person.fails(&["psql", "small/orders", "--all-shards"], "no primary of shard big/0-80 of database");
+    person.fails(&["switchover", "small/orders", "--shard", "0-80"], "cannot switch over shard big/0-80 of");
+
+    assert!(person.must(&["restore", "small/orders", "--to", "again"]).contains("/again would be created"));
+    let result = person.run(&["restore", "small/orders", "--to", "other", "--lsn", "0/10"]);
+    assert!(result.code == Some(2) && result.out.contains("has 2 shards; use target.time"), "{result:?}");
 }
 
 #[tokio::test]

@@ -47,13 +47,16 @@ const WATCH_SECONDS: u32 = 30;
 /// execute commands in pods.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// CLUSTER, or CLUSTER/DATABASE for the instances of one database
+    /// CLUSTER, or CLUSTER/DATABASE for the pods of one database
     #[arg(value_name = "CLUSTER[/DATABASE]")]
     target: Target,
+    /// Only this table group
+    #[arg(long, value_name = "NAME")]
+    table_group: Option<String>,
     /// Only this key range, for example 0-inf
     #[arg(long, value_name = "RANGE")]
     shard: Option<String>,
-    /// Only this component
+    /// Only this component. It includes the gateways and orchestrators of units, and the etcd of cells
     #[arg(long, value_parser = PossibleValuesParser::new(components()))]
     component: Option<String>,
     /// Follow the logs, also those of pods that start later
@@ -136,19 +139,32 @@ fn check_range(cluster: &MultigresCluster, database: Option<&str>, range: &str) 
 
 /// Labels of the pods whose logs are shown.
 fn selector(args: &Args) -> String {
-    let Args { target, shard, component, .. } = args;
-    // PostgreSQL runs in the pods of the poolers.
-    let pooler = Component::MultiPooler.as_str().to_owned();
-    let component =
-        component.as_ref().map(|component| if component == POSTGRESQL { &pooler } else { component });
+    let Args { target, table_group, shard, component, .. } = args;
     let wanted = [
         (labels::CLUSTER, Some(&target.cluster)),
         (labels::DATABASE, target.database.as_ref()),
+        (labels::TABLE_GROUP, table_group.as_ref()),
         (labels::SHARD, shard.as_ref()),
-        (labels::COMPONENT, component),
     ];
     let wanted = wanted.into_iter().filter_map(|(label, value)| Some(format!("{label}={}", value?)));
-    wanted.collect::<Vec<_>>().join(",")
+    wanted.chain(component.as_deref().map(of_component)).collect::<Vec<_>>().join(",")
+}
+
+/// Components whose program also runs under another label.
+const ALSO: [(Component, Component); 3] = [
+    (Component::MultiGateway, Component::UnitGateway),
+    (Component::MultiOrch, Component::UnitOrch),
+    (Component::Etcd, Component::CellEtcd),
+];
+
+/// Selects the pods in which a component runs.
+fn of_component(component: &str) -> String {
+    let label = labels::COMPONENT;
+    match ALSO.iter().find(|(one, _)| one.as_str() == component) {
+        Some((_, other)) => format!("{label} in ({component},{})", other.as_str()),
+        None if component == POSTGRESQL => format!("{label}={}", Component::MultiPooler.as_str()),
+        None => format!("{label}={component}"),
+    }
 }
 
 /// The log of each container. Prints an error for each log that cannot be read, and returns the others.
@@ -292,7 +308,15 @@ mod tests {
                 &["shop/orders", "--shard", "0-inf"],
                 "multigres.com/cluster=shop,multigres.com/database=orders,multigres.com/shard=0-inf",
             ),
-            (&["shop", "--component", "etcd"], "multigres.com/cluster=shop,multigres.com/component=etcd"),
+            (&["shop", "--table-group", "big"], "multigres.com/cluster=shop,multigres.com/tablegroup=big"),
+            (
+                &["shop", "--component", "multiadmin"],
+                "multigres.com/cluster=shop,multigres.com/component=multiadmin",
+            ),
+            (
+                &["shop", "--component", "multigateway"],
+                "multigres.com/cluster=shop,multigres.com/component in (multigateway,unitgateway)",
+            ),
             (
                 &["shop", "--component", "postgresql"],
                 "multigres.com/cluster=shop,multigres.com/component=multipooler",

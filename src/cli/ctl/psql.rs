@@ -1,20 +1,22 @@
-//! `psql`: opens a session at the primary of a database.
+//! `psql`: opens a session at the primary of a shard, or runs statements on all shards.
+
+mod each;
 
 use std::io::{self, IsTerminal};
 use std::os::unix::process::CommandExt;
-use std::process::Command;
+use std::process::{Command, ExitCode};
 
 use anyhow::{Error, bail};
 use multigres_crds::v1alpha1::MultiShard;
-use multigres_webhooks::report::quote;
 
 use super::kubectl;
 use super::session::Session;
+use super::shards::{ShardChoice, about, title};
 use super::target::Target;
 use crate::build::SOCKET_DIR;
 use crate::cli::Exit;
 
-/// Open psql at the primary of a database
+/// Open psql at the primary of a database or of one of its shards
 ///
 /// Runs psql in the pod of the primary through `kubectl exec`, as the superuser postgres. So it needs neither psql nor
 /// the password on this machine, but the right to execute commands in pods.
@@ -23,6 +25,12 @@ pub struct Args {
     /// CLUSTER/DATABASE, or only CLUSTER if it has a single database
     #[arg(value_name = "CLUSTER/DATABASE")]
     target: Target,
+    #[command(flatten)]
+    choice: ShardChoice,
+    /// Run the same arguments and input on all shards of the database or table group. Each shard stops at its first
+    /// error, and commits by itself. Exits with 1 if any of them fails
+    #[arg(long, conflicts_with_all = ["shard", "key"])]
+    all_shards: bool,
     /// Arguments for psql, for example: -- -c "select 1"
     #[arg(last = true, value_name = "ARGUMENTS")]
     arguments: Vec<String>,
@@ -30,19 +38,38 @@ pub struct Args {
 
 /// Runs psql with the password that the pod has.
 const PSQL: &str = r#"PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE") exec psql "$@""#;
+const NO_KUBECTL: &str = "kubectl, which runs psql in the pod, cannot be started";
 
-/// Replaces this process by kubectl, so that signals and the terminal are those of psql.
+/// For one shard, replaces this process by kubectl, so that signals and the terminal are those of psql.
 pub async fn run(session: &Session, args: &Args) -> Exit {
-    let cluster = session.cluster(&args.target.cluster).await?;
-    let database = args.target.database_of(&cluster)?;
-    let shards = session.shards(&args.target.cluster, &database).await?;
-    let primary = primary(&database, &shards)?;
+    if args.all_shards {
+        return on_all_shards(session, args).await;
+    }
+    let shard = args.choice.one(session, &args.target).await?;
     // Request a terminal only for interactive use. It would change the line ends of output to a file or a pipe.
     let has_terminal = io::stdin().is_terminal() && io::stdout().is_terminal();
     let options: &[&str] = if has_terminal { &["--stdin", "--tty"] } else { &["--stdin"] };
-    let mut kubectl = at_primary(session, primary, &database, options);
+    let mut kubectl = at_primary(session, primary(&shard)?, &shard.spec.database, options);
     kubectl.args(&args.arguments);
-    Err(Error::from(kubectl.exec()).context("kubectl, which runs psql in the pod, cannot be started"))
+    Err(Error::from(kubectl.exec()).context(NO_KUBECTL))
+}
+
+/// Begins only if every primary is known, so that a change of the schema does not certainly miss a shard.
+async fn on_all_shards(session: &Session, args: &Args) -> Exit {
+    let command = |shard: &MultiShard| {
+        let mut kubectl = at_primary(session, primary(shard)?, &shard.spec.database, &["--stdin"]);
+        // Otherwise, psql reports success for a script with errors.
+        kubectl.arg("--set=ON_ERROR_STOP=1").args(&args.arguments);
+        anyhow::Ok((title(&shard.spec), kubectl))
+    };
+    let shards = args.choice.all(session, &args.target).await?;
+    let commands = shards.iter().map(command).collect::<anyhow::Result<_>>()?;
+    if args.arguments.is_empty() && io::stdin().is_terminal() {
+        eprintln!("type the statements, and then Ctrl-D to run them");
+    }
+    let has_succeeded =
+        each::run(commands, each::read(io::stdin()), &mut io::stdout(), &mut io::stderr()).await?;
+    Ok(if has_succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// psql in the pod of a primary, as the superuser. The options are those of `kubectl exec`.
@@ -54,17 +81,12 @@ pub fn at_primary(session: &Session, pod: &str, database: &str, options: &[&str]
 }
 
 /// The pod of the primary.
-fn primary<'s>(database: &str, shards: &'s [MultiShard]) -> anyhow::Result<&'s str> {
-    let database = quote(database);
-    let shard = match shards {
-        [shard] => shard,
-        [] => bail!("database {database} has no shard yet"),
-        _ => bail!("database {database} has several shards; connect to a gateway of the cluster"),
-    };
+fn primary(shard: &MultiShard) -> anyhow::Result<&str> {
     match shard.status.as_ref().and_then(|status| status.primary.as_deref()) {
         Some(primary) => Ok(primary),
         None => bail!(
-            "no primary of database {database} is known; run: kubectl multigres status {}",
+            "no primary of {} is known; run: kubectl multigres status {}",
+            about(&shard.spec),
             shard.spec.cluster
         ),
     }
@@ -78,19 +100,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn psql_connects_to_the_primary_of_the_only_shard() {
+    fn psql_needs_a_known_primary() {
         let cluster =
-            serde_saphyr::from_str(include_str!("../../../tests/samples/proposal-cluster.yaml")).unwrap();
-        let mut shard = resolve::shards(&cluster).next().unwrap();
-        let message = |shards: &[MultiShard]| primary("users_db", shards).unwrap_err().to_string();
-        assert!(message(&[]).contains("has no shard yet"));
-        assert!(
-            message(std::slice::from_ref(&shard))
-                .contains("kubectl multigres status example-multigres-cluster")
+            serde_saphyr::from_str(include_str!("../../../tests/samples/tablegroups-cluster.yaml")).unwrap();
+        let mut shard = resolve::shards(&cluster).last().unwrap();
+        assert_eq!(
+            primary(&shard).unwrap_err().to_string(),
+            "no primary of shard orders_tg/80-inf of database \"production_db\" is known; run: kubectl multigres \
+             status example-sharded-cluster"
         );
         shard.status =
             Some(MultiShardStatus { primary: Some("a-0".to_owned()), ..MultiShardStatus::default() });
-        assert_eq!(primary("users_db", std::slice::from_ref(&shard)).unwrap(), "a-0");
-        assert!(message(&[shard.clone(), shard]).contains("several shards"));
+        assert_eq!(primary(&shard).unwrap(), "a-0");
     }
 }

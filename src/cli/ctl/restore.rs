@@ -10,6 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use k8s_openapi::jiff::Timestamp;
 use kube::{Resource, ResourceExt};
 use multigres_crds::v1alpha1::{MultigresCluster, RestoreFrom, RestoreTarget};
+use multigres_crds::{defaults, resolve};
 use multigres_webhooks::report::quote;
 use serde_json::{Value, json};
 
@@ -21,8 +22,10 @@ use crate::yaml;
 
 /// Restore a database as a new cluster
 ///
-/// Writes the manifest of a new cluster with the settings of the old one, and shows what it would do. The old
-/// cluster is only read. Check the manifest for settings that two clusters cannot share, such as host names.
+/// Writes the manifest of a new cluster with the settings of the old one, and shows what it would do. All shards of the
+/// database are restored; with several, the only target is --time. The old cluster is only read.
+///
+/// Check the manifest for settings that two clusters cannot share, such as host names.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// CLUSTER/DATABASE, or only CLUSTER if it has a single database
@@ -137,7 +140,20 @@ fn manifest(
         (None, None, None, None);
     let databases = spec.databases.get_or_insert_default();
     databases.templates.retain(|template| template.name == database);
+    // Admission stores the only database of the new cluster here.
+    let default_database = databases.default_database.take();
+    let has_units = default_database.is_some();
+    // The database gets the gateways of the cells, which must not expose it further than its own did.
+    if default_database.is_some_and(|name| name != database) {
+        let unit_of = databases.templates.first().map(|template| &template.spec);
+        for cell in &mut spec.cells.templates {
+            let service = resolve::gateway(&cluster.spec, Some(cell), unit_of).service;
+            cell.spec.multi_gateway.get_or_insert_default().service = Some(service);
+        }
+    }
     for template in &mut databases.templates {
+        // Without units, no other table group has ever had data.
+        template.spec.table_groups.retain(|group| has_units || group.name == defaults::TABLE_GROUP);
         let from = RestoreFrom {
             cluster: Some(cluster.name_any()),
             target: target.cloned(),
@@ -145,7 +161,7 @@ fn manifest(
         };
         template.spec.restore_from = Some(Box::new(from));
     }
-    // If both clusters use the same etcd, each needs its own path.
+    // If both clusters use the same etcd, each needs its own path. A managed one, also that of a cell, is not shared.
     let own = |path: &str| format!("{path}-{name}");
     if spec.global_topo_server.external.is_some() {
         spec.global_topo_server.root_path = own(&spec.global_topo_server.root_path);
@@ -192,5 +208,26 @@ mod tests {
 
         assert_eq!(Moment::default().target(), None);
         assert!(manifest(&cluster, "users_db", "example-multigres-cluster", None).is_err());
+    }
+
+    #[test]
+    fn the_restored_cluster_has_the_table_groups_that_have_data() {
+        let mut cluster: MultigresCluster =
+            serde_saphyr::from_str(include_str!("../../../tests/samples/tablegroups-cluster.yaml")).unwrap();
+        for (default_database, expected) in
+            [(Some("other"), &["default", "orders_tg"][..]), (None, &["default"])]
+        {
+            cluster.spec.databases.as_mut().unwrap().default_database = default_database.map(str::to_owned);
+            let restored = manifest(&cluster, "production_db", "again", None).unwrap();
+            let databases = &restored["spec"]["databases"];
+            let groups = databases["templates"][0]["spec"]["tableGroups"].as_array().unwrap();
+            assert_eq!(
+                groups.iter().map(|group| group["name"].as_str().unwrap()).collect::<Vec<_>>(),
+                expected
+            );
+            assert!(databases.get("defaultDatabase").is_none());
+            let service = &restored["spec"]["cells"]["templates"][0]["spec"]["multiGateway"]["service"];
+            assert_eq!(service["type"] == "ClusterIP", default_database.is_some(), "{service}");
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! `switchover`: moves the primary of a database, as a drain of its node would.
+//! `switchover`: moves the primary of a shard, as a drain of its node would.
 
 use std::collections::BTreeSet;
 use std::io::{self, BufRead, IsTerminal, Write};
@@ -9,17 +9,18 @@ use anyhow::{Context, bail};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{EvictParams, ListParams};
 use multigres_crds::v1alpha1::{
-    MultiShard, MultiShardStatus, MultigresBackup, PoolType, READY, Truth, condition,
+    MultiShard, MultiShardStatus, MultigresBackup, PoolType, READY, Truth, Unit, condition,
 };
 use multigres_webhooks::report::quote;
 
 use super::pods::instances;
 use super::session::{Session, failed};
+use super::shards::{ShardChoice, about};
 use super::target::Target;
 use super::{INTERRUPTED, follow, print_line};
 use crate::cli::Exit;
 
-/// Let another instance of a database become primary
+/// Let another instance of a database, or of one of its shards, become primary
 ///
 /// Evicts the pod of the primary, as a drain of its node would. The orchestrators elect the next primary, so you
 /// cannot choose it. Writes stop for some seconds. The command shows this time at the end, if the operator observed
@@ -29,6 +30,8 @@ pub struct Args {
     /// CLUSTER/DATABASE, or only CLUSTER if it has a single database
     #[arg(value_name = "CLUSTER/DATABASE")]
     target: Target,
+    #[command(flatten)]
+    choice: ShardChoice,
     /// Instance to become the primary. This is refused, because the orchestrators of Multigres v0.1.0 choose it themselves
     #[arg(long, value_name = "POD")]
     to: Option<String>,
@@ -45,17 +48,16 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
             quote(pod)
         );
     }
-    let cluster = session.cluster(&args.target.cluster).await?;
-    let database = args.target.database_of(&cluster)?;
-    let (shard, primary) = movable_primary(session, &args.target.cluster, &database).await?;
+    let (shard, primary) = movable_primary(session, args).await?;
+    let unit = Unit::of(&shard.spec.names()).to_string();
     if !args.yes {
-        let question = format!("Evict {primary}, the primary of {database}? Writes stop for some seconds.");
+        let question = format!("Evict {primary}, the primary of {unit}? Writes stop for some seconds.");
         if !confirmed(&question)? {
             print_line("nothing was done")?;
             return Ok(ExitCode::SUCCESS);
         }
         // The primary may have changed before the user answered.
-        if movable_primary(session, &args.target.cluster, &database).await?.1 != primary {
+        if movable_primary(session, args).await?.1 != primary {
             bail!("{primary} is not the primary any more; run the command again");
         }
     }
@@ -82,33 +84,26 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
         eprintln!("the switchover continues; to see it, run: kubectl multigres status {cluster}{options}");
         return Ok(ExitCode::from(INTERRUPTED));
     };
-    print_line(&result(&database, without_writes))?;
+    print_line(&result(&unit, without_writes))?;
     Ok(ExitCode::SUCCESS)
 }
 
 /// The message at the end of a switchover. The time is None if the operator never saw that writes stopped.
-fn result(database: &str, without_writes: Option<Duration>) -> String {
+fn result(unit: &str, without_writes: Option<Duration>) -> String {
     match without_writes {
         Some(time) => {
-            format!("{database} takes writes again, after {:.1} s without writes", time.as_secs_f32())
+            format!("{unit} takes writes again, after {:.1} s without writes", time.as_secs_f32())
         }
-        None => format!("{database} takes writes; they stopped too briefly for the operator to see it"),
+        None => format!("{unit} takes writes; they stopped too briefly for the operator to see it"),
     }
 }
 
-/// The only shard of a database, and the pod of its primary. Fails if this pod cannot be evicted without risk.
-async fn movable_primary(
-    session: &Session,
-    cluster: &str,
-    database: &str,
-) -> anyhow::Result<(MultiShard, String)> {
-    let mut shards = session.shards(cluster, database).await?;
-    let (Some(shard), true) = (shards.pop(), shards.is_empty()) else {
-        bail!("database {} does not have exactly one shard", quote(database))
-    };
+/// The chosen shard, and the pod of its primary. Fails if this pod cannot be evicted without risk.
+async fn movable_primary(session: &Session, args: &Args) -> anyhow::Result<(MultiShard, String)> {
+    let shard = args.choice.one(session, &args.target).await?;
     let backups = session.api::<MultigresBackup>().list(&ListParams::default()).await.map_err(failed)?;
-    let about = || format!("cannot switch over database {}", quote(database));
-    let primary = movable(&shard, &backups.items).with_context(about)?.to_owned();
+    let refusal = || format!("cannot switch over {}", about(&shard.spec));
+    let primary = movable(&shard, &backups.items).with_context(refusal)?.to_owned();
     Ok((shard, primary))
 }
 

@@ -10,14 +10,14 @@ use multigres_crds::v1alpha1::*;
 
 use super::own_fields;
 use crate::apply::OwnerReference;
-use crate::build::Manifest;
+use crate::build::{Manifest, bucket_mark};
 use crate::controllers::child::{Child, Observation, Prepared, StatusParts, TopologyRecord};
 use crate::controllers::context::Context;
 use crate::controllers::intervals::{POLL_INTERVAL, fast_poll};
 use crate::controllers::plan::ChildPlan;
 use crate::controllers::{
-    backups, certificates, drill, failover, initialized, logins, lost, renewal, restore, rollout, stranded,
-    superuser, topology, volumes,
+    backups, certificates, drill, failover, initialized, lead, logins, lost, renewal, restore, rollout,
+    stranded, superuser, tenant, topology, volumes,
 };
 use crate::reason::Reason;
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
@@ -51,6 +51,16 @@ impl Child for MultiShard {
         let mut plan = rollout::plan(self, cx, manifests).await;
         restore::plan(self, cx, &mut plan).await;
         drill::plan(self, cx, &mut plan).await;
+        lead::pass_map_on(self, cx, &mut plan).await;
+        // Fake nodes run no script.
+        if !cx.topology.is_absent()
+            && let Ok(tenant) = tenant::of(cx, self).await
+        {
+            bucket_mark::add_script(self, &tenant.owner_of_backups(), &mut plan.manifests);
+        }
+        if backups::foreign_prefix(self, cx).is_some() {
+            plan.hold_new_pods(|key| cx.objects.get(key));
+        }
         plan
     }
 
@@ -177,13 +187,17 @@ async fn repair(
 ) {
     rollout::deregister_removed_poolers(shard, cx, roles, expected).await;
     stranded::free(shard, cx, roles, plan).await;
-    lost::repair(shard, cx, plan, roles, &expected.names).await;
+    // An instance that is created again would start from the backups of another cluster.
+    if backups::stranger(shard, cx).is_none() {
+        lost::repair(shard, cx, plan, roles, &expected.names).await;
+    }
 }
 
 /// Problems of the instances that only a person can solve.
 fn troubles(shard: &MultiShard, cx: &Context, roles: &Roles, expected: &BTreeSet<String>) -> Vec<Trouble> {
     let locked_out = locked_out(&shard.spec, roles, expected);
-    locked_out.into_iter().chain(rollout::failed_check(shard, cx, roles)).collect()
+    let failed_check = rollout::failed_check(shard, cx, roles);
+    [locked_out, failed_check, backups::foreign_prefix(shard, cx)].into_iter().flatten().collect()
 }
 
 /// True if the shard is about to get a primary, or a standby is about to follow it. No watch reports this.

@@ -6,7 +6,7 @@ use multigres_crds::resolve::Children;
 use multigres_crds::v1alpha1::*;
 use multigres_webhooks::report::quote;
 
-use super::{ChildState, ClusterView, gateway_available, orch_available};
+use super::{ChildState, ClusterView, etcd_available, gateway_available, orch_available};
 use crate::backup::BACKED_UP;
 use crate::reason::Reason;
 use crate::status::conditions::{ConditionState, Trouble, paused, reconciling};
@@ -22,7 +22,7 @@ pub(super) fn availability(
     // All kinds are listed, so that the compiler reports a new one. Shards are covered by their databases.
     let Children {
         topo_server: _,
-        cell_topo_servers: _,
+        cell_topo_servers,
         admin: admin_server,
         orch,
         unit_orchs,
@@ -35,6 +35,10 @@ pub(super) fn availability(
         })
     };
     let mut parts = vec![("The topology server".to_owned(), etcd)];
+    for etcd in cell_topo_servers {
+        let cell = quote(etcd.spec.cell.as_deref().unwrap_or_default());
+        parts.push((format!("The topology server of cell {cell}"), etcd_available(etcd)));
+    }
     if admin_server.as_ref().is_some_and(|admin| admin.spec.replicas > 0) {
         parts.extend(admin.map(|admin| ("The admin server".to_owned(), admin.available)));
     }

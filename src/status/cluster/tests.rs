@@ -1,4 +1,5 @@
 use multigres_crds::resolve;
+use serde_json::json;
 
 use super::*;
 
@@ -171,4 +172,37 @@ fn a_stalled_child_stalls_the_cluster() {
     assert_eq!(condition_of(&view, "Stalled"), (Truth::True, "NameTaken"));
     assert_eq!(condition_of(&view, "Progressing"), (Truth::True, "Creating"));
     assert_eq!(condition_of(&view, "Reconciling"), (Truth::False, "NameTaken"));
+}
+
+#[test]
+fn the_etcd_of_a_cell_must_be_available() {
+    for available in [Truth::True, Truth::False, Truth::Unknown] {
+        let mut view = view(Truth::True);
+        let mut etcd = view.children.topo_server.clone().unwrap();
+        etcd.spec.cell = Some("us-west-2".to_owned());
+        etcd.status = Some(TopoServerStatus { available, ..TopoServerStatus::default() });
+        view.children.cell_topo_servers.push(etcd);
+        assert_eq!(condition_of(&view, "Available").0, available);
+        let cells = cluster_status(&view).0.cells.into_values();
+        assert_eq!(cells.map(|cell| cell.topo_server_available).collect::<Vec<_>>(), [None, Some(available)]);
+    }
+}
+
+/// etcd accepts 1.5 MB, and a spec can have 660 KB.
+#[test]
+fn the_status_of_the_largest_cluster_leaves_room_for_its_spec() {
+    let pools = json!([{"type": "replica", "cell": "a"}]);
+    let group = |index: usize| json!({"name": format!("g{index:024}"), "partitioning": {"shards": 61}, "shardTemplate": {"pools": pools}});
+    let database =
+        |name: &str| json!({"name": name, "spec": {"tableGroups": (0..11).map(group).collect::<Vec<_>>()}});
+    let cluster = json!({"metadata": {"name": "c".repeat(40), "namespace": "n".repeat(63)}, "spec": {
+        "globalTopoServer": {"rootPath": "/m"},
+        "cells": {"templates": [{"name": "a"}]},
+        "databases": {"defaultDatabase": "a", "templates": [database("a"), database("b")]},
+    }});
+    let children = resolve::children(&serde_json::from_value(cluster).unwrap());
+    let expected_databases = ["a", "b"].map(|name| (name.to_owned(), 0)).into();
+    let (status, _) = cluster_status(&ClusterView { children, expected_databases, ..ClusterView::default() });
+    let bytes = serde_json::to_vec(&status).unwrap().len();
+    assert!(status.children.len() > 4000 && bytes < 800_000, "{bytes}");
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt;
-use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, READY, STALLED, condition};
+use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, READY, SHARED_GATEWAYS, STALLED, condition};
 use serde::Serialize;
 
 use super::objects::Objects;
@@ -20,7 +20,8 @@ pub struct Problem {
 }
 
 /// Conditions of a cluster, with the statuses that mean a problem. The most important ones are first.
-const OF_CLUSTER: [(&str, &[&str]); 6] = [
+const OF_CLUSTER: [(&str, &[&str]); 7] = [
+    (SHARED_GATEWAYS, &["True"]),
     (STALLED, &["True"]),
     (READY, &["False", "Unknown"]),
     ("TurndownBlocked", &["True"]),

@@ -84,7 +84,7 @@ fn healthy() -> Objects {
         "cells": { "a": { "gatewayAvailable": "True" } },
         "databases": { "app": {
             "desiredInstances": 3, "readyInstances": 3, "servingWrites": "True", "initialized": "True",
-            "backup": backup,
+            "backup": backup, "shards": [shards[0].spec.address()],
         } },
     });
     cluster.status = Some(serde_json::from_value(status).unwrap());
@@ -127,6 +127,42 @@ fn a_healthy_cluster_is_a_tree() {
     let tree = Tree::new(&healthy());
     insta::assert_snapshot!(anstream::adapter::strip_str(&text::of(&tree)).to_string());
     insta::assert_snapshot!(serde_json::to_string_pretty(&tree).unwrap());
+}
+
+#[test]
+fn the_gateways_and_orchestrators_of_a_unit_are_shown_with_its_shard() {
+    let mut objects = healthy();
+    let labels = json!({
+        "multigres.com/database": "app", "multigres.com/tablegroup": "default", "multigres.com/shard": "0-inf",
+        "multigres.com/cell": "a",
+    });
+    let mut of_another = labels.clone();
+    of_another["multigres.com/shard"] = json!("0-80");
+    let up = json!({ "ready": true });
+    objects.pods.as_mut().unwrap().extend([
+        pod("own-gateway", "unitgateway", &labels, &json!({})),
+        pod("own-orch", "unitorch", &labels, &up),
+        pod("another", "unitgateway", &of_another, &up),
+    ]);
+    let text = anstream::adapter::strip_str(&text::of(&Tree::new(&objects))).to_string();
+    let words = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
+    let (before, of_shard) = text.split_once("shard default/0-inf").unwrap();
+    let rows: Vec<String> = of_shard.lines().skip(4).map(words).collect();
+    assert_eq!(rows, ["own-gateway not ready gateway main:v1", "own-orch ready orchestrator main:v1"]);
+    assert!(!before.contains("own-") && !before.contains("another"), "{text}");
+}
+
+#[test]
+fn the_etcd_of_a_cell_is_shown_with_its_cell() {
+    let mut objects = healthy();
+    let cell = objects.cluster.status.as_mut().unwrap().cells.get_mut("a").unwrap();
+    cell.topo_server_available = Some(false.into());
+    let labels = json!({ "multigres.com/cell": "a" });
+    objects.pods.as_mut().unwrap().push(pod("of-cell", "celletcd", &labels, &json!({})));
+    let text = anstream::adapter::strip_str(&text::of(&Tree::new(&objects))).to_string();
+    let rows: Vec<&str> = text.lines().skip_while(|row| !row.starts_with("cell a")).skip(2).collect();
+    assert!(rows[0].starts_with("  topology server ") && rows[0].ends_with("not available"), "{text}");
+    assert!(rows[1].starts_with("    of-cell "), "{text}");
 }
 
 #[test]

@@ -78,6 +78,8 @@ fn rows(tree: &Tree) -> Vec<Row> {
         let state = format!("gateway {}", availability(cell.gateway_available));
         rows.push(Row::new(0, format!("cell {}", cell.name), cell.gateway_available, state));
         rows.extend(cell.gateways.iter().map(|pod| pod_row(1, pod)));
+        let etcd = cell.topology_server.iter().flat_map(|etcd| part("topology server", etcd));
+        rows.extend(etcd.map(|row| Row { depth: row.depth + 1, ..row }));
     }
     rows.extend(tree.databases.iter().flat_map(database));
     rows
@@ -139,7 +141,10 @@ fn shard(shard: &ShardState) -> Vec<Row> {
     let title = format!("shard {}/{}", shard.table_group, shard.shard);
     let state = writes(shard.serving_writes).to_owned();
     let instances = shard.instances.iter().map(|pod| pod_row(2, pod));
-    std::iter::once(Row::new(1, title, shard.serving_writes, state)).chain(instances).collect()
+    let gateways = shard.gateways.iter().map(|pod| row_as(2, pod, "gateway"));
+    let orchestrators = shard.orchestrators.iter().map(|pod| row_as(2, pod, "orchestrator"));
+    let pods = instances.chain(gateways).chain(orchestrators);
+    std::iter::once(Row::new(1, title, shard.serving_writes, state)).chain(pods).collect()
 }
 
 fn pod_row(depth: usize, pod: &PodState) -> Row {
@@ -148,6 +153,10 @@ fn pod_row(depth: usize, pod: &PodState) -> Row {
         Some(Role::Standby) => "standby",
         None => "",
     };
+    row_as(depth, pod, role)
+}
+
+fn row_as(depth: usize, pod: &PodState, role: &str) -> Row {
     let joined = match pod.joined {
         Some(true) => "joined",
         Some(false) => "not joined",

@@ -12,6 +12,7 @@ use serde::Serialize;
 use super::objects::Objects;
 use super::problems::{self, Problem};
 use crate::cli::ctl::pods::{containers, instances};
+use crate::cli::ctl::shards::order;
 
 /// A cluster with its parts.
 #[derive(Clone, Debug, Serialize)]
@@ -36,7 +37,7 @@ pub struct Tree {
     pub hidden: Vec<String>,
 }
 
-/// A component that serves the whole cluster.
+/// A component that serves the whole cluster, or a whole cell.
 #[derive(Clone, Debug, Serialize)]
 pub struct Part {
     pub available: Truth,
@@ -50,6 +51,9 @@ pub struct Cell {
     pub name: String,
     pub gateway_available: Truth,
     pub gateways: Vec<PodState>,
+    /// The cell's own etcd, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub topology_server: Option<Part>,
 }
 
 /// A database with its shards.
@@ -71,7 +75,15 @@ pub struct ShardState {
     pub table_group: String,
     pub shard: String,
     pub serving_writes: Truth,
+    /// The entry of the shard map, if clients can reach the shard.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub address: Option<ShardAddress>,
     pub instances: Vec<PodState>,
+    /// The gateways and orchestrators that serve only this shard.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub gateways: Vec<PodState>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub orchestrators: Vec<PodState>,
 }
 
 /// A failover, by the last Event about it.
@@ -118,6 +130,10 @@ impl Tree {
         let cell = |(name, cell): (String, CellStatus)| Cell {
             gateways: pods_of(objects, Component::MultiGateway, &[(labels::CELL, name.as_str())]),
             gateway_available: cell.gateway_available,
+            topology_server: cell.topo_server_available.map(|available| Part {
+                available,
+                pods: pods_of(objects, Component::CellEtcd, &[(labels::CELL, name.as_str())]),
+            }),
             name,
         };
         Self {
@@ -146,14 +162,16 @@ fn databases(objects: &Objects) -> Vec<Database> {
 
 fn database(objects: &Objects, name: &str) -> Database {
     let status = objects.cluster.status.as_ref().and_then(|status| status.databases.get(name));
-    let shards: Vec<&MultiShard> =
+    let mut shards: Vec<&MultiShard> =
         objects.shards.iter().filter(|shard| shard.spec.database == name).collect();
+    shards.sort_by_key(|shard| order(&shard.spec));
     let is_about =
         |event: &&Event| shards.iter().any(|shard| shard.metadata.name == event.involved_object.name);
     let failovers = objects.failovers.iter().filter(is_about);
     Database {
         name: name.to_owned(),
-        status: status.cloned().unwrap_or_default(),
+        // The key `shards` is taken. Each shard has its own entry of the map.
+        status: DatabaseStatus { shards: Vec::new(), ..status.cloned().unwrap_or_default() },
         last_failover: failovers.filter_map(failover).max(),
         shards: shards.into_iter().map(|found| shard(objects, found)).collect(),
     }
@@ -179,7 +197,10 @@ fn shard(objects: &Objects, shard: &MultiShard) -> ShardState {
         table_group: table_group.clone(),
         shard: range.clone(),
         serving_writes: shard.status.as_ref().map(|status| status.serving_writes).unwrap_or_default(),
+        address: shard.spec.address(),
         instances: found,
+        gateways: pods_of(objects, Component::UnitGateway, &place),
+        orchestrators: pods_of(objects, Component::UnitOrch, &place),
     }
 }
 
