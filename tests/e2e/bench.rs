@@ -150,7 +150,7 @@ fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 async fn diagnose_database(kubectl: &Kubectl, namespace: &str) -> anyhow::Result<()> {
-    let components = "multigres.com/component in (multiorch, multipooler)";
+    let components = "multigres.com/component in (multiorch, unitorch, multipooler)";
     let logs = ["-n", namespace, "logs", "-l", components, "--all-containers", "--prefix", "--tail=150"];
     show(kubectl, &logs).await?;
     // The log of PostgreSQL is only on the volumes.

@@ -36,7 +36,7 @@ async fn is_ready(client: &Client, manifest: &Manifest) -> Option<()> {
 }
 
 /// The status, if it describes the current spec.
-async fn status(client: &Client, manifest: &Manifest) -> Option<MultigresClusterStatus> {
+pub async fn status(client: &Client, manifest: &Manifest) -> Option<MultigresClusterStatus> {
     let clusters: Api<MultigresCluster> = Api::namespaced(client.clone(), manifest.namespace);
     let cluster = clusters.get(manifest.cluster).await.ok()?;
     let generation = cluster.metadata.generation;
@@ -71,7 +71,8 @@ async fn is_served(client: &Client, database: &Manifest, after: (i64, i64)) -> O
     (serves && consensus.number > after).then_some(consensus)
 }
 
-async fn until<'a, T>(what: &str, attempt: impl Fn() -> BoxFuture<'a, Option<T>>) -> anyhow::Result<T> {
+/// Waits until an attempt has a result.
+pub async fn until<'a, T>(what: &str, attempt: impl Fn() -> BoxFuture<'a, Option<T>>) -> anyhow::Result<T> {
     let tries = async {
         loop {
             if let Some(answer) = attempt().await {

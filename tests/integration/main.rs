@@ -39,4 +39,5 @@ mod texts;
 mod time_limits;
 mod topology;
 mod turndown;
+mod units;
 mod webhook_configuration;

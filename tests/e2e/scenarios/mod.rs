@@ -1,7 +1,9 @@
 //! The list of all scenarios, in the order in which they run.
 
 mod backups;
+mod boundary;
 mod bringup;
+mod cell_etcd;
 mod certificates;
 mod etcd;
 pub mod external;
@@ -19,6 +21,7 @@ mod online;
 mod parameters;
 mod password;
 mod plugin;
+mod privileges;
 pub mod proposal;
 mod reads;
 mod renewal;
@@ -26,6 +29,7 @@ pub mod replicas;
 mod restore;
 mod rollout;
 mod scaling;
+mod shards;
 mod sizing;
 mod stranded;
 pub mod upgrade;
@@ -51,6 +55,8 @@ pub struct Scenario {
 /// The namespaces in which scenarios create clusters.
 pub fn namespaces() -> impl Iterator<Item = &'static str> {
     let own = [
+        boundary::NAMESPACE,
+        cell_etcd::NAMESPACE,
         etcd::NAMESPACE,
         external::NAMESPACE,
         internal_tls::NAMESPACE,
@@ -110,6 +116,11 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(password::a_quorum_with_a_wrong_password_recovers, "A wrong password for two of three instances"),
     scenario!(password::a_lost_password_is_restored, "The password Secret is deleted"),
     long!(logins::a_role_writes_while_its_password_changes, "The password of an application's role changes"),
+    scenario!(
+        privileges::an_owner_gets_only_what_it_declares,
+        "An owner shadows the names in the operator's SQL"
+    ),
+    scenario!(boundary::another_namespace_changes_nothing, "A cluster of another namespace names this etcd"),
     long!(renewal::clients_get_a_renewed_certificate, "The certificate of a gateway is renewed"),
     scenario!(reads::standbys_serve_reads, "Clients read from standbys"),
     long!(reads::reads_fail_without_standbys, "Clients read without a standby"),
@@ -144,6 +155,7 @@ pub const SCENARIOS: &[Scenario] = &[
         restore::every_repository_is_restored,
         "Restores from a volume, a bucket and unusable repositories"
     ),
+    long!(privileges::shadowed_names_are_restored_safely, "A database with shadowed names is restored"),
     long!(new_bucket::an_unusable_bucket_is_reported, "A new database cannot use its bucket"),
     long!(
         external::the_full_form_runs_on_external_topologies,
@@ -160,10 +172,8 @@ pub const SCENARIOS: &[Scenario] = &[
         soaks: true,
         ..long!(bringup::clusters_come_up_without_help, "Clusters are created one after another")
     },
-    long!(
-        neighbors::a_failover_does_not_affect_the_other_database,
-        "A failover while the pooler of another database hangs"
-    ),
+    long!(neighbors::each_client_reaches_only_its_database, "Two databases fail over under open sessions"),
+    long!(neighbors::shared_gateways_are_separated, "Two stored databases get gateways of their own"),
     long!(
         rollout::an_exporter_that_never_ran_is_replaced,
         "An exporter whose image never existed is replaced"
@@ -176,6 +186,11 @@ pub const SCENARIOS: &[Scenario] = &[
         upgrade::the_operator_is_upgraded_and_downgraded,
         "The operator is upgraded from an earlier build, and downgraded"
     ),
+    scenario!(shards::two_shards_serve, "A database has two shards"),
+    long!(shards::the_proposals_shards_serve, "The sharded manifest of the proposal"),
+    long!(shards::each_shard_is_restored_from_a_volume, "Shards fail over, and are restored from volumes"),
+    long!(shards::each_shard_is_restored_from_a_bucket, "Shards fail over, and are restored from a bucket"),
+    long!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
     long!(internal_tls::a_cluster_works_with_internal_tls, "TLS between the components"),
     long!(network_policies::other_namespaces_reach_only_gateways, "Pods of other namespaces connect"),
     long!(observability::components_serve_metrics, "Metrics of all components are read"),

@@ -86,7 +86,7 @@ fn manifest() -> Manifest {
 }
 
 /// The manifest with smaller sizes for one node.
-fn sized(manifest: &str) -> String {
+pub fn sized(manifest: &str) -> String {
     let mut is_limit = false;
     let line = |line: &str| {
         let (indent, field) = line.split_at(line.len() - line.trim_start().len());

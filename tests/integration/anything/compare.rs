@@ -126,7 +126,7 @@ fn is_compared(object: &Value) -> bool {
 
 /// True for pods that run PostgreSQL.
 pub fn is_instance(object: &Value) -> bool {
-    object["kind"] == "Pod" && !object["metadata"]["labels"]["multigres.com/shard"].is_null()
+    object["kind"] == "Pod" && !object["metadata"]["labels"]["multigres.com/pool"].is_null()
 }
 
 /// True for the name of a Secret with certificates, or with the password of the exporter. If it is missing, the operator
@@ -184,7 +184,12 @@ fn waiting_shards(there: &Objects) -> Vec<WaitingShard> {
     };
     let labels = |object: &Value| {
         let labels = object["metadata"]["labels"].as_object().cloned().unwrap_or_default();
-        let names = ["multigres.com/database", "multigres.com/tablegroup", "multigres.com/shard"];
+        let names = [
+            "multigres.com/component",
+            "multigres.com/database",
+            "multigres.com/tablegroup",
+            "multigres.com/shard",
+        ];
         labels.into_iter().filter(|(name, _)| names.contains(&name.as_str())).collect()
     };
     there.values().filter(waits).map(|object| WaitingShard { labels: labels(object) }).collect()

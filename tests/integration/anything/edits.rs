@@ -131,7 +131,7 @@ impl Edit {
 }
 
 /// Templates of a section.
-fn items<'a>(spec: &'a mut Value, section: &str) -> &'a mut Vec<Value> {
+pub fn items<'a>(spec: &'a mut Value, section: &str) -> &'a mut Vec<Value> {
     let templates = &mut spec[section]["templates"];
     if !templates.is_array() {
         *templates = json!([]);
@@ -221,6 +221,10 @@ fn rewrite(spec: &mut Value, rng: &mut StdRng) {
         if let Some(spec) = database.get_mut("spec").and_then(Value::as_object_mut) {
             spec.remove("restoreFrom");
         }
+    }
+    // Admission keeps the stored value, and refuses another one.
+    if let Some(databases) = generated["spec"]["databases"].as_object_mut() {
+        databases.remove("defaultDatabase");
     }
     *spec = generated["spec"].take();
 }

@@ -16,6 +16,7 @@ mod faults;
 mod namespaces;
 mod objects;
 mod report;
+mod shards;
 mod world;
 
 use std::collections::BTreeMap;

@@ -6,6 +6,7 @@ use super::compare::Comparison;
 use super::drift::Drift;
 use super::edits::Edit;
 use super::faults::Fault;
+use super::shards::CHANGE_SHARDS;
 use super::world::{Counts, EDIT_SECRET, World};
 
 /// Report on all rounds.
@@ -94,5 +95,11 @@ fn all() -> Vec<(&'static str, &'static str)> {
     let edits = Edit::VARIANTS.iter().map(|edit| ("edit", edit.into()));
     let drift = Drift::VARIANTS.iter().map(|drift| ("drift", drift.into()));
     let faults = Fault::VARIANTS.iter().map(|fault| ("fault", fault.into()));
-    cluster.into_iter().chain(edits).chain(drift).chain([("drift", EDIT_SECRET)]).chain(faults).collect()
+    cluster
+        .into_iter()
+        .chain(edits)
+        .chain(drift)
+        .chain([("drift", EDIT_SECRET), ("edit", CHANGE_SHARDS)])
+        .chain(faults)
+        .collect()
 }

@@ -16,6 +16,7 @@ use super::drift::{Drift, edit_secret};
 use super::edits::{self, Edit};
 use super::faults::{Fault, Operator};
 use super::objects::{CLUSTERS, Key, Requests, STATEFUL_SETS, path, text};
+use super::shards::{self, CHANGE_SHARDS};
 use crate::installation::{Namespace, eventually};
 
 /// Name of the cluster of every sequence.
@@ -119,14 +120,33 @@ impl World {
             return self.create(requests, counts).await;
         }
         let mut edit = *Edit::VARIANTS.choose(&mut self.rng).unwrap();
-        while !edit.apply(&mut cluster["spec"], CLUSTER, &self.namespace, &mut self.rng) {
-            edit = *Edit::VARIANTS.choose(&mut self.rng).unwrap();
+        shards::hidden_from(&mut cluster["spec"], |spec| {
+            while !edit.apply(spec, CLUSTER, &self.namespace, &mut self.rng) {
+                edit = *Edit::VARIANTS.choose(&mut self.rng).unwrap();
+            }
+        });
+        let is_stored = self.store(edit.into(), &cluster["spec"], requests, counts).await;
+        let mut aside = self.rng.clone();
+        if is_stored && aside.random_ratio(1, 6) {
+            shards::change(&mut cluster["spec"], &mut aside);
+            self.store(CHANGE_SHARDS, &cluster["spec"], requests, counts).await;
         }
+    }
+
+    /// Replaces the spec. Returns true if this was accepted.
+    async fn store(
+        &mut self,
+        edit: &'static str,
+        spec: &Value,
+        requests: &Requests,
+        counts: &mut Counts,
+    ) -> bool {
         // Do not compare the resource version, because the operator changes it with each status.
-        let patch = json!([{ "op": "replace", "path": "/spec", "value": cluster["spec"] }]);
+        let patch = json!([{ "op": "replace", "path": "/spec", "value": spec }]);
         let (code, answer) = requests.patch(&self.path(), patch).await;
-        self.note(&format!("{edit:?}"), code, &answer);
-        counts.count("edit", edit.into(), code);
+        self.note(edit, code, &answer);
+        counts.count("edit", edit, code);
+        code < 300
     }
 
     pub async fn create(&mut self, requests: &Requests, counts: &mut Counts) {

@@ -1,0 +1,127 @@
+//! Several databases and shards in one cluster.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use crate::installation::{Installation, Namespace, eventually};
+use crate::samples::{SMALL, condition, converged, small};
+
+pub const SHARDED: &str = "    - name: orders
+      spec:
+        tableGroups:
+        - name: big
+          partitioning: {shards: 2}
+          shardTemplate:
+            pools:
+            - type: replica
+              cell: a
+              replicas: 2
+              dataVolumeClaimTemplate: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+";
+const NO_UNIT: &str = "!multigres.com/unit";
+
+/// The small cluster with its database twice.
+fn two_databases() -> String {
+    let (_, database) = SMALL.split_once("    - name: app\n").unwrap();
+    format!("{SMALL}    - name: audit\n{database}")
+}
+
+/// The uids of the selected objects.
+async fn uids(namespace: &Namespace<'_>, kinds: &str, selector: &str) -> BTreeSet<String> {
+    let found =
+        namespace.must(&["get", kinds, "-l", selector, "-o", "jsonpath={.items[*].metadata.uid}"]).await;
+    found.split_whitespace().map(str::to_owned).collect()
+}
+
+#[tokio::test]
+async fn shards_come_and_go_without_a_restart_of_other_databases() {
+    let namespace = small("units").await;
+    let before = uids(&namespace, "pods", NO_UNIT).await;
+    namespace.apply(&format!("{SMALL}{SHARDED}")).await.unwrap();
+    let cluster = converged(&namespace, "small").await;
+    assert_eq!(uids(&namespace, "pods", NO_UNIT).await, before);
+
+    let map = namespace.get("configmap", "small-orders-shards").await.unwrap();
+    let map: Value = serde_json::from_str(map["data"]["shards.json"].as_str().unwrap()).unwrap();
+    let shards = map["shards"].as_array().unwrap();
+    let ranges: Vec<Value> = shards.iter().map(|shard| json!([shard["from"], shard["until"]])).collect();
+    assert_eq!(ranges, [json!([0, 128]), json!([128, 256])]);
+    let in_status = &cluster["status"]["databases"]["orders"]["shards"];
+    let mut services = vec!["small-multigateway-a".to_owned()];
+    for (index, shard) in shards.iter().enumerate() {
+        assert_eq!(
+            (&shard["host"], &shard["secret"]),
+            (&in_status[index]["host"], &in_status[index]["secret"])
+        );
+        let host = "go-template={{.data.host | base64decode}}";
+        let host = namespace.must(&["get", "secret", shard["secret"].as_str().unwrap(), "-o", host]).await;
+        assert_eq!(shard["host"], host);
+        services.push(host.split('.').next().unwrap().to_owned());
+    }
+    let mut gateways = BTreeSet::new();
+    for service in services {
+        let service = namespace.get("service", &service).await.unwrap();
+        let selector = service["spec"]["selector"].as_object().unwrap().iter();
+        let selector: Vec<String> =
+            selector.map(|(key, value)| format!("{key}={}", value.as_str().unwrap())).collect();
+        let selected = uids(&namespace, "pods", &selector.join(",")).await;
+        assert!(selected.len() == 1 && gateways.insert(selected), "{selector:?}");
+    }
+
+    namespace.apply(SMALL).await.unwrap();
+    let kinds = "multigres,deployments,statefulsets,services,configmaps,networkpolicies,pods";
+    let is_gone =
+        || async { uids(&namespace, kinds, "multigres.com/database=orders").await.is_empty().then_some(()) };
+    eventually("everything of the removed database is gone", is_gone).await.unwrap();
+    assert_eq!(uids(&namespace, "pods", NO_UNIT).await, before);
+}
+
+#[tokio::test]
+async fn the_shard_map_outlasts_a_change_of_the_leading_shard() {
+    let namespace = small("shard-map").await;
+    namespace.apply(&format!("{SMALL}{SHARDED}")).await.unwrap();
+    converged(&namespace, "small").await;
+    let before = namespace.get("configmap", "small-orders-shards").await.unwrap();
+
+    let (_, group) = SHARDED.split_once("        tableGroups:\n").unwrap();
+    let first = group.replace("name: big", "name: all").replace("shards: 2", "shards: 1");
+    namespace.apply(&format!("{SMALL}{SHARDED}{first}")).await.unwrap();
+    let has_all =
+        |map: &Value| map["data"]["shards.txt"].as_str().is_some_and(|text| text.lines().count() == 3);
+    let after = namespace.until("configmap", "small-orders-shards", "it has three shards", has_all).await;
+    assert_eq!(after["metadata"]["uid"], before["metadata"]["uid"]);
+    assert_ne!(after["metadata"]["ownerReferences"], before["metadata"]["ownerReferences"]);
+}
+
+#[tokio::test]
+async fn stored_databases_that_share_gateways_are_reported_and_can_be_separated() {
+    let namespace = Installation::shared().await.namespace("shared-gateways").await;
+    namespace.opt_out(true).await;
+    namespace.apply(&two_databases()).await.unwrap();
+    let cluster = converged(&namespace, "small").await;
+    for (type_, status) in [("Ready", "False"), ("Stalled", "True"), ("SharedGateways", "True")] {
+        assert_eq!(condition(&cluster, type_), Some((status, "SharedGateways")), "{type_}");
+    }
+    namespace.opt_out(false).await;
+    let (gateways, instances) =
+        ("multigres.com/component=multigateway", "multigres.com/pool,multigres.com/database");
+    let (staying, moving) = (format!("{instances}=app"), format!("{instances}=audit"));
+    let (old_gateways, kept) =
+        (uids(&namespace, "pods", gateways).await, uids(&namespace, "pods", &staying).await);
+    let volumes = uids(&namespace, "pvc", "multigres.com/database").await;
+
+    let separate = two_databases().replace("  databases:\n", "  databases:\n    defaultDatabase: app\n");
+    namespace.apply(&separate).await.unwrap();
+    let is_separate = |cluster: &Value| condition(cluster, "SharedGateways").is_none();
+    namespace.until("multigrescluster", "small", "the gateways serve one database", is_separate).await;
+    converged(&namespace, "small").await;
+    assert_eq!(uids(&namespace, "pods", &format!("{moving},multigres.com/unit")).await.len(), 3);
+    assert_eq!(uids(&namespace, "pods", &staying).await, kept);
+    assert_eq!(uids(&namespace, "pvc", "multigres.com/database").await, volumes);
+    let are_replaced = || async {
+        let now = uids(&namespace, "pods", gateways).await;
+        (!now.is_empty() && now.is_disjoint(&old_gateways)).then_some(())
+    };
+    eventually("the gateways have restarted", are_replaced).await.unwrap();
+}
