@@ -58,16 +58,19 @@ impl ShardId {
         format!("{}.000000_{job}{fate}", created.strftime(TIME))
     }
 
+    /// The part before the first attempt.
+    pub fn unbegun(&self, job: String) -> ShardBackup {
+        let Self { table_group, shard } = self.clone();
+        ShardBackup { table_group, shard, job_id: job, ..ShardBackup::default() }
+    }
+
     /// The part that is recorded before a pod starts to take the backup.
     pub fn begin(&self, job: String, attempt: Attempt<'_>) -> ShardBackup {
         ShardBackup {
-            table_group: self.table_group.clone(),
-            shard: self.shard.clone(),
-            job_id: job,
             pooler: Some(attempt.pod.to_owned()),
             from_primary: attempt.from_primary,
             start_time: Some(Time(attempt.now)),
-            ..ShardBackup::default()
+            ..self.unbegun(job)
         }
     }
 }

@@ -1,11 +1,12 @@
 //! Computes the status of a MultigresBackup from its parts.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use multigres_crds::v1alpha1::{MultigresBackup, MultigresBackupStatus, ShardBackup};
 use multigres_webhooks::report::quote;
 
-use super::part::{ShardId, has_ended};
+use super::part::{ShardId, failed, has_ended};
 use super::plan::{BackupWait, is_overdue};
 use crate::reason::Reason;
 use crate::status::{ConditionState, conditions};
@@ -49,6 +50,25 @@ pub fn status(
         completion_time: completed,
         shards: parts,
     }
+}
+
+/// True if an unfinished MultigresBackup also serves the next run of its schedule. It does not once a shard is done, because
+/// that shard would get no further backup while another one cannot take any.
+pub fn serves_next_run(record: &MultigresBackup) -> bool {
+    record.status.as_ref().is_none_or(|status| !status.has_ended() && !status.shards.iter().any(has_ended))
+}
+
+/// The failed part of a shard that neither has its backup nor takes it, although the next run is due.
+pub fn overtaken(
+    record: &MultigresBackup,
+    parts: &[ShardBackup],
+    shard: &ShardId,
+    now: Timestamp,
+) -> Option<ShardBackup> {
+    let part = parts.iter().find(|part| shard.is_of(part)).cloned();
+    let part = part.unwrap_or_else(|| shard.unbegun(shard.job(record)));
+    let why = "the next run was due before the shard could take the backup".to_owned();
+    (!has_ended(&part) && part.pooler.is_none()).then(|| failed(&part, why, now))
 }
 
 /// The current activity, or what a person must do.
@@ -149,6 +169,24 @@ mod tests {
     fn begun(shard: &ShardId) -> ShardBackup {
         let now = at("2026-11-30T02:00:05Z").0;
         shard.begin(shard.job(&record()), Attempt { pod: "p-1", from_primary: false, now })
+    }
+
+    #[test]
+    fn a_shard_that_cannot_be_backed_up_does_not_stop_the_schedule_of_the_others() {
+        let (mut record, [first, second]) = (record(), shards());
+        let now = at("2026-12-01T02:00:00Z");
+        let done = part::completed(&begun(&first), &StoredBackup::default(), true, now.0);
+        assert!(serves_next_run(&record));
+        for (parts, serves) in [(vec![begun(&first)], true), (vec![done.clone()], false)] {
+            record.status = Some(status(&record, parts, &shards(), None, &now));
+            assert_eq!(serves_next_run(&record), serves);
+        }
+        let of = |parts: &[ShardBackup], shard| overtaken(&record, parts, shard, now.0);
+        let parts = [done.clone(), begun(&second)];
+        assert_eq!([of(&parts, &first), of(&parts, &second)], [None, None]);
+        assert!(of(&[part::interrupted(&begun(&second))], &second).is_some());
+        let parts = vec![done, of(&[], &second).unwrap()];
+        assert_eq!(truths(&status(&record, parts, &shards(), None, &now)), [("Failed", "BackupFailed")]);
     }
 
     #[test]

@@ -121,7 +121,8 @@ pub fn is_about(record: &MultigresBackup, shard: &MultiShard) -> bool {
         && record.spec.database == shard.spec.database
 }
 
-fn of_database(stores: &Stores, record: &MultigresBackup) -> Vec<Arc<MultiShard>> {
+/// The shards that a MultigresBackup covers.
+pub fn of_database(stores: &Stores, record: &MultigresBackup) -> Vec<Arc<MultiShard>> {
     let shards = stores.shards.state().into_iter();
     shards.filter(|shard| is_about(record, shard) && shard.metadata.deletion_timestamp.is_none()).collect()
 }

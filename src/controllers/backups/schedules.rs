@@ -6,16 +6,18 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::{Api, DeleteParams, ObjectMeta, Preconditions};
+use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::schedule::Schedule;
 use multigres_crds::v1alpha1::{
-    BackupSchedule, MultiShard, MultigresBackup, MultigresBackupSpec, MultigresBackupStatus,
+    BackupSchedule, MultiShard, MultigresBackup, MultigresBackupSpec, MultigresBackupStatus, ShardBackup,
 };
 use multigres_crds::{labels, names};
 
-use super::records::is_about;
+use super::records::{Records, in_words, is_about, key, of_database};
 use crate::api_error;
 use crate::apply::post_params;
+use crate::backup::record::{overtaken, serves_next_run};
 use crate::backup::{due, next, obsolete};
 use crate::controllers::context::Context;
 
@@ -25,7 +27,7 @@ pub fn schedules(shard: &MultiShard) -> Vec<(&BackupSchedule, Schedule)> {
     written.filter_map(|written| Some((written, Schedule::try_from(written).ok()?))).collect()
 }
 
-/// Creates the MultigresBackups that are due. Only the shard with the `databaseRecord` does this, so each run gets
+/// Creates the MultigresBackups that are due. Only the leading shard does this, so each run gets
 /// one MultigresBackup. `expected` is the stored time of the next run. Returns the new one.
 pub async fn follow(shard: &MultiShard, cx: &Context, expected: Option<Timestamp>) -> Option<Timestamp> {
     let (written, schedules): (Vec<_>, Vec<_>) = schedules(shard).into_iter().unzip();
@@ -35,9 +37,12 @@ pub async fn follow(shard: &MultiShard, cx: &Context, expected: Option<Timestamp
         let records = records(shard, cx);
         for run in &runs {
             let schedule = written[run.schedule];
-            // An unfinished MultigresBackup also serves the new run.
-            if records.iter().any(|record| is_of(record, schedule) && !has_ended(record)) {
+            let open = || records.iter().filter(|record| is_of(record, schedule) && !has_ended(record));
+            if open().any(|record| serves_next_run(record)) {
                 continue;
+            }
+            for record in open() {
+                overtake(cx, record, now).await;
             }
             if let Err(error) = create(shard, cx, schedule, run.at).await {
                 tracing::warn!(schedule = schedule.name, "no backup is made: {}", api_error::message(&error));
@@ -49,6 +54,28 @@ pub async fn follow(shard: &MultiShard, cx: &Context, expected: Option<Timestamp
     }
     // If a schedule was changed, its next run may be earlier than expected.
     next(&schedules, now)
+}
+
+/// Lets a MultigresBackup fail for the shards that have not begun it, so that they report this and no requests pile up.
+async fn overtake(cx: &Context, record: &MultigresBackup, now: Timestamp) {
+    let (records, reference) = (Records::of(cx), ObjectRef::from_obj(record));
+    for shard in of_database(&cx.stores, record) {
+        let key = key(&shard);
+        let known = record.status.as_ref().map_or(&[][..], |status| &status.shards);
+        if overtaken(record, known, &key, now).is_none() {
+            continue;
+        }
+        cx.backups.known(shard.uid_str(), |known| known.failed = Some(now));
+        let fail = |parts: &mut Vec<ShardBackup>| {
+            if let Some(failed) = overtaken(record, parts, &key, now) {
+                parts.retain(|part| !key.is_of(part));
+                parts.push(failed);
+            }
+        };
+        if let Err(error) = records.update(&reference, record.uid_str(), None, fail).await {
+            tracing::warn!(record = reference.name, "not marked as failed: {}", in_words(&error));
+        }
+    }
 }
 
 fn is_of(record: &MultigresBackup, schedule: &BackupSchedule) -> bool {
