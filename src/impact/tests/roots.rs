@@ -20,6 +20,12 @@ const FORGET: &str =
     "the gateways of the cells restart at once, to forget the databases that leave; clients must reconnect";
 
 #[test]
+fn gateways_restart_when_their_database_returns() {
+    let lines = between(with(Some("a"), &["b"]), with(Some("a"), &["a", "b"]));
+    assert_eq!(lines[0], "the gateways of the cells restart before they serve database \"a\"");
+}
+
+#[test]
 fn a_database_comes_and_goes_without_a_restart_of_the_others() {
     let (one, two) = (|| with(Some("a"), &["a"]), || with(Some("a"), &["b", "a"]));
     assert_eq!(between(one(), two()), [""; 0]);
