@@ -13079,6 +13079,8 @@ rules:
 - apiGroups:
   - multigres.com
   resources:
+  - toposervers
+  - multiorches
   - multicells
   - multishards
   verbs:

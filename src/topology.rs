@@ -133,6 +133,11 @@ pub trait Topology: Send + Sync + 'static {
         Err(Error::Absent)
     }
 
+    /// Removes the records that lead to the etcd of a cell, also from the roots of units that no longer exist.
+    async fn forget_etcd(&self, _global: &Access, _address: &str) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
     /// Removes a pooler that will not return: its record, and its membership in the cohort, so that commits no longer
     /// depend on it. Multigres does not do this itself.
     async fn remove_pooler(

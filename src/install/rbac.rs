@@ -18,6 +18,9 @@ const KEEP: &[&str] = &["get", "list", "watch", "create", "update", "patch"];
 /// The same verbs and `delete`, for objects that are deleted when their owner no longer needs them.
 const KEEP_AND_PRUNE: &[&str] = &["get", "list", "watch", "create", "update", "patch", "delete"];
 const WATCH: &[&str] = &["list", "watch"];
+/// The kinds of which a cluster can have several children.
+const SEVERAL: [ChildKind; 4] =
+    [ChildKind::TopoServer, ChildKind::MultiOrch, ChildKind::MultiCell, ChildKind::MultiShard];
 
 /// The ServiceAccount, and all roles with their bindings.
 pub(super) fn objects(installation: &Installation) -> Vec<Value> {
@@ -135,9 +138,8 @@ fn namespaced_rules() -> Vec<Value> {
         // Schedules create backups, and delete old ones.
         rule(GROUP, &[Kind::Backup.plural()], &["get", "create", "delete"]),
         rule(GROUP, &children, KEEP),
-        // A cluster has several of these, which may be removed. Other children are released, or deleted with their
-        // cluster.
-        rule(GROUP, &[ChildKind::MultiCell.plural(), ChildKind::MultiShard.plural()], &["delete"]),
+        // A cluster has several of these, which may be removed. The admin server is released, or deleted with its cluster.
+        rule(GROUP, &SEVERAL.map(ChildKind::plural), &["delete"]),
         rule(GROUP, &subresource("status"), &["patch"]),
         // Needed to set owner references with `blockOwnerDeletion`, if OwnerReferencesPermissionEnforcement is on.
         rule(GROUP, &subresource("finalizers"), &["update"]),

@@ -324,6 +324,19 @@ impl Topology for Client {
         Ok(())
     }
 
+    async fn forget_etcd(&self, global: &Access, address: &str) -> Result<(), Error> {
+        let etcd = global.etcd()?;
+        root::check(global, &etcd).await?;
+        for found in etcd.list(&format!("{}/", global.root)).await? {
+            let key = String::from_utf8_lossy(&found.key);
+            let leads_there = |cell: Cell| cell.server_addresses == [address];
+            if key.ends_with("/Cell") && decode(&found).is_ok_and(leads_there) {
+                etcd.delete_if(&key, found.mod_revision).await?;
+            }
+        }
+        Ok(())
+    }
+
     async fn remove_pooler(&self, global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {
         remove_from_cohort(global, shard, pooler).await?;
         root::check(global, &global.etcd()?).await?;

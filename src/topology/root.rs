@@ -121,10 +121,12 @@ async fn first_pooler(access: &Access, keys: &[KeyValue]) -> Result<Option<Multi
     cells.sort_by_key(|(created, _)| *created);
     let mut unseen = Ok(None);
     for (_, cell) in cells {
-        let first = if cell.root.starts_with(&format!("{}/", access.root)) {
-            oldest(keys, &cell.root).map(Ok)
+        let here = oldest(keys, &cell.root);
+        let cell = access.of_cell(&cell);
+        let is_listed = cell.address == access.address && cell.root.starts_with(&format!("{}/", access.root));
+        let first = if here.is_some() || is_listed {
+            here.map(Ok)
         } else {
-            let cell = access.of_cell(&cell);
             let keys = async { below(&cell, &cell.etcd()?).await }.await;
             keys.map(|keys| oldest(&keys, &cell.root)).transpose()
         };

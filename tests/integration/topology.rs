@@ -30,6 +30,8 @@ use testbed::ProcessGroup;
 use testbed::binaries::ETCD;
 use testbed::pki::{Authority, Identity};
 
+use crate::installation::port_was_taken;
+
 const ROOT: &str = "/multigres/global";
 /// Longest wait. Only a failing test takes so long.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -68,7 +70,15 @@ impl Server {
         Self::start_with(None, &[]).await
     }
 
+    /// Another test may take the free port before etcd does.
     async fn start_with(pki: Option<&Pki>, arguments: &[&str]) -> anyhow::Result<Self> {
+        match Self::try_start(pki, arguments).await {
+            Err(error) if port_was_taken(&error) => Self::try_start(pki, arguments).await,
+            result => result,
+        }
+    }
+
+    async fn try_start(pki: Option<&Pki>, arguments: &[&str]) -> anyhow::Result<Self> {
         let dir = tempfile::tempdir()?;
         let port = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?.port();
         let scheme = if pki.is_some() { "https" } else { "http" };

@@ -78,6 +78,39 @@ async fn shards_come_and_go_without_a_restart_of_other_databases() {
 }
 
 #[tokio::test]
+async fn the_etcd_of_a_cell_is_deleted_with_the_cell() {
+    let namespace = small("cell-etcd").await;
+    let cell = json!({"name": "b", "spec": {"topoServer": {"managedSpec": {"replicas": 1}}}});
+    let patch = async |operation: Value| {
+        let patch = json!([operation]).to_string();
+        namespace.must(&["patch", "multigrescluster", "small", "--type=json", "-p", &patch]).await
+    };
+    patch(json!({"op": "add", "path": "/spec/cells/templates/1", "value": cell})).await;
+    let is_available = |etcd: &Value| etcd["status"]["available"] == "True";
+    namespace.until("toposerver", "small-etcd-b", "it is available", is_available).await;
+    patch(json!({"op": "remove", "path": "/spec/cells/templates/1"})).await;
+    let is_gone = || async { namespace.get("toposerver", "small-etcd-b").await.is_none().then_some(()) };
+    eventually("the etcd is gone", is_gone).await.unwrap();
+}
+
+#[tokio::test]
+async fn gateways_forget_the_primary_of_a_database_that_returns() {
+    let namespace = small("returning").await;
+    let (gateways, instances) = ("multigres.com/component=multigateway", "multigres.com/database=app");
+    let before = uids(&namespace, "pods", gateways).await;
+    let (rest, _) = SMALL.split_once("    - name: app\n").unwrap();
+    namespace.apply(&format!("{rest}{SHARDED}")).await.unwrap();
+    let is_gone = || async { uids(&namespace, "multishards,pods", instances).await.is_empty().then_some(()) };
+    eventually("the database is gone", is_gone).await.unwrap();
+    assert_eq!(uids(&namespace, "pods", gateways).await, before);
+
+    namespace.apply(&format!("{SMALL}{SHARDED}")).await.unwrap();
+    let are_replaced =
+        || async { uids(&namespace, "pods", gateways).await.is_disjoint(&before).then_some(()) };
+    eventually("the gateways have restarted", are_replaced).await.unwrap();
+}
+
+#[tokio::test]
 async fn the_shard_map_outlasts_a_change_of_the_leading_shard() {
     let namespace = small("shard-map").await;
     namespace.apply(&format!("{SMALL}{SHARDED}")).await.unwrap();

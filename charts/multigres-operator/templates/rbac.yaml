@@ -115,6 +115,8 @@ rules:
 - apiGroups:
   - multigres.com
   resources:
+  - toposervers
+  - multiorches
   - multicells
   - multishards
   verbs:
@@ -434,6 +436,8 @@ rules:
 - apiGroups:
   - multigres.com
   resources:
+  - toposervers
+  - multiorches
   - multicells
   - multishards
   verbs:

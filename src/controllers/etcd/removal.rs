@@ -5,14 +5,14 @@
 
 use kube::ResourceExt;
 use multigres_crds::kind::{ChildKind, StoredObject};
-use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec, MultigresCluster, TopologyReference};
+use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec, MultigresCluster};
 use multigres_crds::{address, labels, names, resolve};
 
-use crate::controllers::child::Child;
 use crate::controllers::context::Context;
-use crate::controllers::topology;
+use crate::controllers::{rollout, topology};
 use crate::reason::Reason;
 use crate::status::Trouble;
+use crate::topology::Error;
 
 /// Succeeds once nothing uses the etcd of a cell. If the cell itself is removed, removes its records.
 pub async fn prepare(cluster: &MultigresCluster, cx: &Context, cell: &str) -> Result<(), Trouble> {
@@ -28,19 +28,20 @@ pub async fn prepare(cluster: &MultigresCluster, cx: &Context, cell: &str) -> Re
         let message = format!("The etcd of cell {cell} is deleted after {user}.");
         return Err(Trouble::passing(Reason::Reconciling, message));
     }
+    if stays {
+        return Ok(());
+    }
     // Each topology root has a record of the cell, beside that of any other.
-    let other = templates.first().map(|template| &template.name).filter(|_| !stays);
+    let cells = resolve::children_without_shards(cluster).cells.into_iter();
+    for other in cells.filter(|other| templates.first().is_some_and(|first| first.name == other.spec.cell)) {
+        let removed = MultiCell { spec: MultiCellSpec { cell: cell.to_owned(), ..other.spec }, ..other };
+        let root = topology::access(cx, cluster, &removed.spec.global_topology).await?;
+        if let Some(pod) = rollout::registered_in(&removed, cx, &root).await {
+            return topology::written(Err(Error::InUse { pod, cell: cell.to_owned() }));
+        }
+    }
     let address =
         address::of_etcd(&names::Etcd::of(&cluster.name_any(), Some(cell)), cluster.namespace_str());
-    let cells = resolve::children_without_shards(cluster).cells.into_iter();
-    for other in cells.filter(|wanted| Some(&wanted.spec.cell) == other) {
-        // A record is removed only if it has the expected content.
-        let root_path = resolve::cell_root(&other.spec.global_topology.root_path, cell);
-        let topology = TopologyReference { address: address.clone(), root_path, tls: None };
-        let removed =
-            MultiCell { spec: MultiCellSpec { cell: cell.to_owned(), topology, ..other.spec }, ..other };
-        let global = topology::access(cx, cluster, &removed.spec.global_topology).await?;
-        topology::written(removed.remove_record(cx, &global).await)?;
-    }
-    Ok(())
+    let global = topology::access(cx, cluster, &resolve::global_topology(cluster)).await?;
+    topology::written(cx.topology.forget_etcd(&global, &address).await)
 }

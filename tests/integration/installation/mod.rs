@@ -355,6 +355,6 @@ fn manifests(ports: Ports) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-fn port_was_taken(error: &anyhow::Error) -> bool {
+pub fn port_was_taken(error: &anyhow::Error) -> bool {
     error.downcast_ref::<ProcessEnded>().is_some_and(ProcessEnded::port_was_taken)
 }

@@ -170,6 +170,25 @@ async fn a_managed_etcd_belongs_to_its_cluster() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
+async fn only_the_owner_removes_the_records_of_a_deleted_etcd() -> anyhow::Result<()> {
+    let server = Server::start().await?;
+    let unit = Access { root: format!("{ROOT}/_uabcdefgh"), ..server.access() };
+    let other = MultiCellSpec { cell: "zone2".to_owned(), ..cell("other:2379") };
+    for access in [&server.access(), &unit] {
+        Client.ensure_cell(access, &other).await?;
+    }
+    let without = server.keys().await;
+    for access in [&server.access(), &unit] {
+        Client.ensure_cell(access, &cell("deleted:2379")).await?;
+    }
+    assert!(is_foreign(&Client.forget_etcd(&stranger(&server, ROOT), "deleted:2379").await));
+    assert_eq!(server.keys().await.len(), without.len() + 2);
+    Client.forget_etcd(&server.access(), "deleted:2379").await?;
+    assert_eq!(server.keys().await, without);
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_write_goes_to_the_etcd_that_was_read() -> anyhow::Result<()> {
     let (own, victim) = (Server::start().await?, Server::start().await?);
     let etcd = Etcd::new(&format!("{},{}", own.address, victim.address), None)?;
