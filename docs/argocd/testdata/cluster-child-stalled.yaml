@@ -53,6 +53,12 @@ status:
       readyInstances: 3
       servingWrites: "True"
       initialized: Unknown
+      shards:
+      - tableGroup: default
+        keyRange: 0-inf
+        host: small-multigateway-a.multigres.svc
+        port: 5432
+        secret: small-app-connection
   admin:
     available: "True"
     serviceName: ""

@@ -7,7 +7,8 @@ use proptest::sample::select;
 use serde_json::{Value, json};
 
 use crate::fields::{
-    backup, claim, container, image, keys, maybe, number, object, one_of, placement, resources, restore,
+    backup, claim, container, former_bucket, image, keys, maybe, number, object, one_of, placement,
+    resources, restore,
 };
 
 /// Names of databases, some of which lead to similar object names.
@@ -44,6 +45,7 @@ fn database(cells: Vec<&'static str>) -> impl Strategy<Value = Value> {
             exporter,
             replaces,
         )| {
+            let restore = restore.map(|restore| for_groups(restore, groups.as_ref()));
             object([
                 ("images", images),
                 ("postgresql", postgresql),
@@ -58,6 +60,17 @@ fn database(cells: Vec<&'static str>) -> impl Strategy<Value = Value> {
             ])
         },
     )
+}
+
+/// Replaces the parts of a `restoreFrom` that only a database with one shard can have.
+fn for_groups(mut restore: Value, groups: Option<&Value>) -> Value {
+    let groups = groups.and_then(Value::as_array).into_iter().flatten();
+    let shards: i64 = groups.filter_map(|group| group["partitioning"]["shards"].as_i64()).sum();
+    if let Some(fields) = restore.as_object_mut().filter(|_| shards > 1) {
+        fields.retain(|name, value| name != "shard" && (name != "target" || value.get("time").is_some()));
+        fields["repository"] = former_bucket();
+    }
+    restore
 }
 
 /// Roles for applications.

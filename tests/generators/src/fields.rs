@@ -160,12 +160,15 @@ fn bucket() -> impl Strategy<Value = Value> {
         })
 }
 
+/// The bucket of a deleted cluster.
+pub fn former_bucket() -> Value {
+    json!({ "s3": { "bucket": "former", "region": "us-east-1", "keyPrefix": "prod" } })
+}
+
 /// A restore from a backup of a deleted cluster.
 pub fn restore() -> impl Strategy<Value = Value> {
-    let repository = select(vec![
-        json!({ "s3": { "bucket": "former", "region": "us-east-1", "keyPrefix": "prod" } }),
-        json!({ "claim": { "name": "former-backup", "path": "a/b" } }),
-    ]);
+    let repository =
+        select(vec![former_bucket(), json!({ "claim": { "name": "former-backup", "path": "a/b" } })]);
     let target = select(vec![
         json!({ "time": "2026-01-02T03:04:05Z" }),
         json!({ "lsn": "16/B374D848" }),

@@ -64,11 +64,11 @@ async fn namespaces_with_clusters_can_be_deleted() {
     }
     // Delete the clusters while only some of them have objects.
     let made = || async { (!requests.list(STATEFUL_SETS, Some("goes-0")).await.is_empty()).then_some(()) };
-    eventually("some are made", made).await.unwrap();
+    operator.running(eventually("some are made", made)).await.unwrap();
     requests.delete(&path(CLUSTERS, "goes-2", "any"), "Background").await;
     requests.delete(&path(CLUSTERS, "goes-3", "any"), "Foreground").await;
     let orphaned = requests.delete(&path(CLUSTERS, "goes-4", "any"), "Orphan").await;
     assert_eq!(orphaned.0, 200, "{}", orphaned.1);
     let seed = rand::random();
-    assert_eq!(delete_all(&requests, &namespaces, seed).await, COUNT, "seed {seed:016x}");
+    assert_eq!(operator.running(delete_all(&requests, &namespaces, seed)).await, COUNT, "seed {seed:016x}");
 }

@@ -87,15 +87,17 @@ fn samples() -> Vec<Value> {
     samples
 }
 
-/// An object in another namespace, with its own root path in every topology, because clusters must not share one.
+/// An object in another namespace, with its own root path in every topology and its own buckets, because clusters must not
+/// share them.
 fn moved(mut object: Value, namespace: &str) -> Value {
     fn move_roots(value: &mut Value, namespace: &str) {
         match value {
             Value::Object(fields) => {
                 for (key, value) in fields {
-                    match value.as_str().filter(|_| key == "rootPath") {
-                        Some(root) => *value = format!("/{namespace}{root}").into(),
-                        None => move_roots(value, namespace),
+                    match (key.as_str(), value.as_str()) {
+                        ("rootPath", Some(root)) => *value = format!("/{namespace}{root}").into(),
+                        ("bucket", Some(bucket)) => *value = format!("{namespace}-{bucket}").into(),
+                        _ => move_roots(value, namespace),
                     }
                 }
             }

@@ -45,7 +45,7 @@ impl Replica {
     /// True if the replica has exited because the API server did not answer its renewals of the Lease in time.
     pub fn has_lost_its_lease(&mut self) -> bool {
         let lost = Loss::NotRenewed.to_string();
-        self.may_have_exited |= self.process.end().is_some_and(|exit| exit.to_string().ends_with(&lost));
+        self.may_have_exited |= self.process.end().is_some_and(|exit| exit.to_string().contains(&lost));
         self.may_have_exited
     }
 

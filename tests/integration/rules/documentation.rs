@@ -120,7 +120,7 @@ async fn of_updates(installation: &Installation, examples: &mut Examples) {
     update::create_volumes(&shell.0, std::iter::once("sound".to_owned())).await;
     let clusters = shell.0.clusters();
     for (stored, cases) in update::CASES {
-        let before = edited(sound(), *stored);
+        let before = edited(edited(sound(), |c| units::default_database(c, "short")), *stored);
         clusters.create(&before).await.allowed();
         let cases = cases.iter().map(|(rule, edit, causes)| (*rule, *edit, *causes));
         let manifests = |edit| (edited(before.clone(), edit), Some(before.clone()));
@@ -253,7 +253,7 @@ async fn examples() -> Examples {
 
 fn document(examples: &Examples) -> String {
     let section = |id: &str, mark: &str, summary: &str| {
-        let example = examples[id].trim_end();
+        let example = examples.get(id).unwrap_or_else(|| panic!("{id} has no example")).trim_end();
         format!("\n### {id}{mark}\n\n{summary}\n\n```\n{example}\n```\n")
     };
     let of_rule = |rule: &Rule| section(rule.id, if rule.in_crd { "†" } else { "" }, rule.summary());

@@ -9,12 +9,14 @@ pub fn default_database(cluster: &mut Value, name: &str) {
 
 /// Gives the second database this many table groups, each with 64 shards.
 fn groups(cluster: &mut Value, count: usize) {
+    default_database(cluster, "short");
     group(cluster)["partitioning"]["shards"] = json!(64);
     fill(&mut database(cluster, 1)["spec"]["tableGroups"], count);
 }
 
 fn third_database(cluster: &mut Value) {
     fill(&mut cluster["spec"]["databases"]["templates"], 3);
+    database(cluster, 2)["spec"]["tableGroups"].as_array_mut().unwrap().truncate(1);
 }
 
 pub const CASES: &[Case] = &[
