@@ -92,6 +92,8 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     if cx.logins.are_right(&owner.uid, digest, state.filter(|_| troubles.is_empty())) {
         return LoginReport { roles: None, troubles };
     }
+    // The spec may return to the one that was right before the next check confirms this change.
+    cx.logins.forget(&owner.uid);
     let changed = if wanted.is_empty() && before.is_empty() {
         // Restored data may have roles of its source. They stay as they are until the spec has roles.
         topology::execute(shard, cx, protection).await.map(|_| RolePlan::default())

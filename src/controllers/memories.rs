@@ -169,6 +169,11 @@ impl Logins {
         self.0.insert(uid, CheckedLogins { digest, secrets: None, asked: Instant::now() });
     }
 
+    /// Forgets the last check, because the roles in PostgreSQL may change now.
+    pub fn forget(&self, uid: &str) {
+        self.0.remove(uid);
+    }
+
     /// True if the roles in PostgreSQL recently matched this digest. If so, stores the versions of their Secrets
     /// for [`Self::are_unchanged`].
     pub fn are_right(&self, uid: &str, digest: u64, secrets: Option<u64>) -> bool {

@@ -20,6 +20,9 @@ use crate::topology::{Access, Error, PoolerState, Roles};
 const NAMESPACE: &str = "multigres";
 const ROLE: &str = "app";
 const SUPERUSER: &str = "postgres";
+/// Keys beside the names of roles: the connection limit of the role, and the limit that the last query has returned.
+const LIMIT: &str = "limit";
+const READ_LIMIT: &str = "read limit";
 
 /// Primaries that serve, with the verifiers of their roles by the name of the shard and of the role.
 #[derive(Clone, Default)]
@@ -51,12 +54,21 @@ impl Topology for Primaries {
                 self.0.lock().unwrap().insert((shard.names().name(), role), verifier);
             }
         }
+        if let Some((_, rest)) = statements.split_once("connection limit ") {
+            let limit = rest.split(';').next().unwrap().to_owned();
+            self.0.lock().unwrap().insert((shard.names().name(), LIMIT), limit);
+        }
         if !statements.starts_with(ROLES) {
             return Ok(Some(self.verifier(shard, SUPERUSER).unwrap_or_else(|| "set by hand".to_owned())));
         }
+        let limit = self.verifier(shard, LIMIT).unwrap_or_else(|| "-1".to_owned());
+        if self.verifier(shard, ROLE).is_some() {
+            self.0.lock().unwrap().insert((shard.names().name(), READ_LIMIT), limit.clone());
+        }
+        let limit: i32 = limit.parse().unwrap();
         let found = |name: &str| {
             json!({
-                "name": name, "superuser": false, "login": name == ROLE, "limit": -1, "sessions": 0,
+                "name": name, "superuser": false, "login": name == ROLE, "limit": limit, "sessions": 0,
                 "verifier": self.verifier(shard, ROLE), "comment": "managed by multigres-operator",
                 "memberships": [{"group": "multigres_owner"}],
             })
@@ -141,6 +153,26 @@ async fn a_role_has_one_password_on_all_shards() {
         let shards = apply(&server, &["default", "orders_tg"]);
         assert!(shards[0].spec.leads_database() && shards[0].spec.names().is_default());
         assert_eq!(common_password(&server, &primaries, &shards, "").await, second);
+    };
+    run_engine(engine, steps).await;
+}
+
+#[tokio::test]
+async fn a_change_of_a_role_that_is_taken_back_at_once_is_reverted() {
+    let (server, primaries) = (Server::default(), Primaries::default());
+    let shard = apply(&server, &["default"]).remove(0).spec;
+    let engine = Engine::new(&Scope::All, dependencies(server.client(), primaries.clone()));
+    let is = |key, value: &str| primaries.verifier(&shard, key).as_deref() == Some(value);
+    let steps = async {
+        eventually("the role is known to be right", || is(READ_LIMIT, "-1")).await;
+        let mut stored = server.get("multishards", NAMESPACE, &shard.names().name()).unwrap();
+        stored["spec"]["databaseRecord"]["roles"][0]["connectionLimit"] = 5.into();
+        stored["metadata"]["generation"] = 10.into();
+        server.create("multishards", stored);
+        eventually("the role has a limit", || is(LIMIT, "5")).await;
+        apply(&server, &["default"]);
+        // The regular check, after ten minutes, would also revert it.
+        timeout(Duration::from_mins(2), eventually("it has none", || is(LIMIT, "-1"))).await.unwrap();
     };
     run_engine(engine, steps).await;
 }
