@@ -90,7 +90,6 @@ impl ImpactCalculator {
             before.cell_topo_servers.first().map(|etcd| etcd.spec.persistent_volume_claim_retention_policy);
         let mut consequences = release::released(&before, new);
         consequences.extend(roots::departures(&served, &after, new));
-        consequences.extend(roots::arrival(old, new));
         consequences.extend(roots::certificate(old, new));
         consequences.extend(clients::restricted(&before, &after));
         let before = managed_by(new, parts(&before, &self.environment));

@@ -52,9 +52,6 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     let mut manifests = build::manifests(&children);
     manifests.extend(build::pod_monitor(&cluster));
     let mut troubles = conflicts(&cluster, &cx.cluster_index);
-    if troubles.is_empty() && !paused(&cluster) {
-        troubles.extend(shared_gateways::expect_shard(&cluster, &cx, &children.shards).await);
-    }
     let mut uncached = Vec::new();
     if paused(&cluster) {
         troubles.extend(pause_children(&cx, &uid).await);

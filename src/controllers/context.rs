@@ -87,8 +87,6 @@ pub struct Context {
     pub bring_ups: BringUps,
     /// The generation of each cluster in which its own topology root had no registration of a unit.
     pub clean_roots: PerObject<i64>,
-    /// The generation of each cluster in which its gateways were restarted for a new shard.
-    pub fresh_gateways: PerObject<i64>,
     /// Children whose topology root belongs to another cluster.
     pub foreign_roots: PerObject<Trouble>,
     /// The last roles of shards that served writes.

@@ -314,7 +314,6 @@ fn shared_context(
         initialized: InitializedShards::new(&memories),
         bring_ups: BringUps::new(&memories),
         clean_roots: PerObject::new(&memories, "clean roots"),
-        fresh_gateways: PerObject::new(&memories, "fresh gateways"),
         foreign_roots: PerObject::new(&memories, "foreign roots"),
         proven_roles: ProvenRoles::new(&memories),
         stranded: StrandedStandbys::new(&memories),

@@ -19,7 +19,6 @@ use multigres_webhooks::report::quote;
 
 use super::context::Context;
 use super::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
-use super::stores::find;
 use super::topology;
 use crate::api_error;
 use crate::events::EventReason;
@@ -146,27 +145,6 @@ pub async fn reconcile(cluster: &MultigresCluster, cx: &Context, shards: &[Multi
     Sharing { trouble, next_poll }
 }
 
-/// Restarts the gateways before an update adds the shard that they serve. After an earlier shard, they would ignore the new
-/// primary, whose term is lower.
-pub async fn expect_shard(
-    cluster: &MultigresCluster,
-    cx: &Context,
-    shards: &[MultiShard],
-) -> Option<Trouble> {
-    let (uid, generation) = (cluster.uid_str(), cluster.metadata.generation.filter(|number| *number > 1)?);
-    let shard = shards.iter().find(|shard| !shard.spec.unit && shard.spec.names().is_default())?;
-    let arrives = find(&cx.stores.shards, Some(shard)).is_none()
-        && cx.fresh_gateways.get(uid) != Some(generation)
-        && Tenants::of(cluster, cx, shards).living.is_empty();
-    if arrives {
-        if let Err(trouble) = restart_gateways(cluster, cx).await {
-            return Some(trouble);
-        }
-        cx.fresh_gateways.insert(uid, generation);
-    }
-    None
-}
-
 fn shared(databases: &[String]) -> Trouble {
     let message = format!(
         "Databases {} share the gateways, so writes can reach the wrong database. Set \
@@ -214,7 +192,9 @@ async fn forget(
 async fn clean_up(cluster: &MultigresCluster, cx: &Context, tenants: &Tenants) -> Result<(), Trouble> {
     let left = &(&registered(cluster, cx).await? | &tenants.units) - &tenants.staying;
     forget(cluster, cx, &left).await?;
-    restart_gateways(cluster, cx).await?;
+    restart_gateways(cluster, cx)
+        .await
+        .map_err(|error| Trouble::passing(Reason::ApiServerUnreachable, api_error::message(&error)))?;
     let note =
         "Restarted the gateways of the cells, so that they forget the databases that have left".to_owned();
     cx.events.normal(&cluster.object_ref(&()), EventReason::GatewaysRestarted, note).await;
@@ -222,15 +202,14 @@ async fn clean_up(cluster: &MultigresCluster, cx: &Context, tenants: &Tenants) -
 }
 
 /// Deletes all pods at once, because each of them may still lead to a database that has left.
-async fn restart_gateways(cluster: &MultigresCluster, cx: &Context) -> Result<(), Trouble> {
-    let trouble = |error| Trouble::passing(Reason::ApiServerUnreachable, api_error::message(&error));
+async fn restart_gateways(cluster: &MultigresCluster, cx: &Context) -> kube::Result<()> {
     let pods: Api<Pod> = Api::namespaced(cx.client.clone(), cluster.namespace_str());
     let selector: Selector =
         Labels::new(&cluster.name_any(), Component::MultiGateway).selector().into_iter().collect();
-    for pod in pods.list_metadata(&ListParams::default().labels_from(&selector)).await.map_err(trouble)? {
+    for pod in pods.list_metadata(&ListParams::default().labels_from(&selector)).await? {
         match pods.delete(&pod.name_any(), &DeleteParams::default()).await {
             Err(kube::Error::Api(status)) if status.code == 404 => {}
-            result => drop(result.map_err(trouble)?),
+            result => drop(result?),
         }
     }
     Ok(())

@@ -38,14 +38,6 @@ pub fn departures(served: &[String], after: &Children, new: &MultigresCluster) -
     lines.into_iter().map(|line| (Disruption::ClientsRestricted, line)).collect()
 }
 
-/// Announces the restart of gateways that have served no database, and get one.
-pub fn arrival(old: &MultigresCluster, new: &MultigresCluster) -> Option<Consequence> {
-    let [before, after] = [old, new].map(|cluster| behind_own_gateways(&cluster.spec));
-    let arrives = before.is_empty() && section_is_managed(&new.spec, ChildKind::MultiShard);
-    let line = format!("the gateways of the cells restart before they serve database {:?}", after.first()?);
-    arrives.then_some((Disruption::Restarted, line))
-}
-
 /// True if clients outside of Kubernetes reach a gateway of the cells, or one of a database's units.
 fn is_exposed(cluster: &MultigresCluster, unit_of: Option<&DatabaseTemplateSpec>) -> bool {
     let service = |cell| resolve::gateway(&cluster.spec, Some(cell), unit_of).service;

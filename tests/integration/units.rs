@@ -94,20 +94,18 @@ async fn the_etcd_of_a_cell_is_deleted_with_the_cell() {
 }
 
 #[tokio::test]
-async fn gateways_forget_the_primary_of_a_database_that_returns() {
-    let namespace = small("returning").await;
-    let (gateways, instances) = ("multigres.com/component=multigateway", "multigres.com/database=app");
-    let before = uids(&namespace, "pods", gateways).await;
+async fn the_gateways_of_the_cells_stop_while_all_shards_are_units() {
+    let namespace = small("only-units").await;
+    let gateways = || uids(&namespace, "pods", "multigres.com/component=multigateway");
     let (rest, _) = SMALL.split_once("    - name: app\n").unwrap();
     namespace.apply(&format!("{rest}{SHARDED}")).await.unwrap();
-    let is_gone = || async { uids(&namespace, "multishards,pods", instances).await.is_empty().then_some(()) };
-    eventually("the database is gone", is_gone).await.unwrap();
-    assert_eq!(uids(&namespace, "pods", gateways).await, before);
+    converged(&namespace, "small").await;
+    eventually("the gateways are gone", || async { gateways().await.is_empty().then_some(()) })
+        .await
+        .unwrap();
 
     namespace.apply(&format!("{SMALL}{SHARDED}")).await.unwrap();
-    let are_replaced =
-        || async { uids(&namespace, "pods", gateways).await.is_disjoint(&before).then_some(()) };
-    eventually("the gateways have restarted", are_replaced).await.unwrap();
+    eventually("a gateway runs", || async { (gateways().await.len() == 1).then_some(()) }).await.unwrap();
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use super::gateway::gateway;
 use super::observability::pod_observability;
 use super::placement::placement;
 use super::topology::{CellEtcd, cell_etcds, cell_root, global_topology, internal_tls, managed_etcd};
-use super::units::{UnitSource, in_root, own_databases, units};
+use super::units::{UnitSource, in_root, is_own_root_empty, own_databases, units};
 use crate::kind::ChildKind;
 use crate::labels::{Component, Labels};
 use crate::v1alpha1::*;
@@ -193,13 +193,17 @@ impl<'a> ChildResolver<'a> {
 
     fn cell(&self, template: &CellTemplate, unit: Option<&UnitSource<'_>>) -> MultiCell {
         let names = unit.map(|source| source.unit.names(&self.name));
+        let mut multi_gateway = gateway(self.spec, Some(template), unit.map(|source| &source.database.spec));
+        if unit.is_none() && is_own_root_empty(self.spec) {
+            multi_gateway.replicas = 0;
+        }
         let spec = MultiCellSpec {
             cluster: self.name.clone(),
             cell: template.name.clone(),
             unit: unit.map(|source| Box::new(source.unit.clone())),
             global_topology: in_root(&self.global_topology, names.as_ref()),
             topology: self.cell_topology(template, names.as_ref()),
-            multi_gateway: gateway(self.spec, Some(template), unit.map(|source| &source.database.spec)),
+            multi_gateway,
             placement: template.spec.placement.clone(),
             pod_labels: template.spec.pod_labels.clone(),
             pod_annotations: template.spec.pod_annotations.clone(),

@@ -89,6 +89,13 @@ pub fn behind_own_gateways(spec: &MultigresClusterSpec) -> Vec<&String> {
     served.map(|database| &database.name).collect()
 }
 
+/// True if the cluster's own root has no shard. Its gateways then have no pods: without a pooler, they would never be ready.
+/// And they would ignore the primary of a database that returns, because its term is lower than the one that they know.
+pub(super) fn is_own_root_empty(spec: &MultigresClusterSpec) -> bool {
+    let is_managed = spec.databases.as_ref().is_some_and(|databases| super::is_managed(databases.managed));
+    is_managed && default_database(spec).is_some() && behind_own_gateways(spec).is_empty()
+}
+
 /// A topology of the cluster, or the root of a unit in it.
 pub(super) fn in_root(topology: &TopologyReference, unit: Option<&names::Shard<'_>>) -> TopologyReference {
     let root_path = unit.map_or_else(|| topology.root_path.clone(), |unit| unit.root(&topology.root_path));

@@ -20,9 +20,13 @@ const FORGET: &str =
     "the gateways of the cells restart at once, to forget the databases that leave; clients must reconnect";
 
 #[test]
-fn gateways_restart_when_their_database_returns() {
-    let lines = between(with(Some("a"), &["b"]), with(Some("a"), &["a", "b"]));
-    assert_eq!(lines[0], "the gateways of the cells restart before they serve database \"a\"");
+fn the_gateways_of_the_cells_have_pods_only_while_they_have_a_database() {
+    let (without, with_it) = (|| with(Some("a"), &["b"]), || with(Some("a"), &["a", "b"]));
+    let has = |lines: Vec<String>, end: &str| {
+        lines.iter().any(|line| line.starts_with("multigateway ") && line.ends_with(end))
+    };
+    assert!(has(between(without(), with_it()), ": 0 → 2 pods"));
+    assert!(has(between(with_it(), without()), ": 2 → 0 pods"));
 }
 
 #[test]

@@ -81,7 +81,11 @@ fn the_children_of_a_database_do_not_depend_on_the_others() {
     }
     let alone = children(&cluster(Some("users"), &[orders()]));
     let together = children(&cluster(Some("users"), &[users(), orders()]));
-    assert_eq!((&alone.unit_orchs, &alone.cells), (&together.unit_orchs, &together.cells));
+    assert_eq!((&alone.unit_orchs, &alone.cells[2..]), (&together.unit_orchs, &together.cells[2..]));
+    assert!(
+        alone.cells[..2].iter().all(|own| own.spec.multi_gateway.replicas == 0),
+        "they would never be ready"
+    );
     assert_eq!(alone.shards, together.shards[1..]);
     assert!(alone.orch.unwrap().spec.databases.is_empty(), "no other shard moves into the cluster's root");
 }
