@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Marks the repository of a shard as that of $OWNER. $IS_NEW is not empty while the shard has no data. If the script fails,
 # it prints what to do. Its exit code is 3 if the repository has the mark of another owner.
 #
@@ -20,7 +21,7 @@ list() {
 # Sets $own to the most complete mark of the owner, and $stranger to that of another. The last part may be unknown.
 look() {
     list owner
-    own= stranger=
+    own='' stranger=''
     for mark in $(printf '%s\n' "$said" | tr -c 'A-Za-z0-9._\n-' '?' | cut -c 1-200); do
         if [ "$mark" = "$OWNER" ] || [ "${mark%_*}_" = "$OWNER" ]; then
             own=$OWNER
