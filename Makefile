@@ -21,6 +21,9 @@ UNCHECKED_SCRIPTS := $(addprefix src/build/,bucket_keys.sh check_bucket.sh hang.
 SCRIPTS = $(filter-out $(UNCHECKED_SCRIPTS),$(patsubst ./%,%,$(shell \
 	find . \( -name .git -o -name target \) -prune -o -type f \( -name '*.sh' -o -path './.ci/*' \) -print)))
 
+# Property tests try the same cases in each run. Another number gives other cases.
+test check: export PROPTEST_RNG_SEED ?= 1
+
 .DEFAULT_GOAL := help
 
 # Name and version of the image. src/install.rs uses the same in the manifests. IMAGE_FLAGS are passed to the build.

@@ -11,8 +11,9 @@ use crate::fields::{
     resources, restore,
 };
 
-/// Names of databases, some of which lead to similar object names.
-const DATABASES: [&str; 4] = ["a", "a_b", "users_db", "orders2"];
+/// Names of databases, some of which lead to similar object names. None is the beginning of a cell's name: admission
+/// refuses a unit whose gateways would have the name of that cell's.
+const DATABASES: [&str; 4] = ["d", "d_b", "users_db", "orders2"];
 const TABLE_GROUPS: [&str; 4] = ["default", "a", "b_a", "orders-tg"];
 
 /// A list of databases whose pools run in these cells.

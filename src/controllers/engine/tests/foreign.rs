@@ -104,7 +104,13 @@ async fn a_foreign_prefix_stops_backups_and_new_instances() {
     let name = shard.spec.names().name();
     let stored = || server.get("multishards", "shop", &name).unwrap();
     let is_reported = |object: serde_json::Value| object["status"].to_string().contains("ForeignBackups");
-    let engine = |server: &Server| Engine::new(&Scope::All, dependencies(server.client(), ForeignPrefix));
+    // The check runs in the background, and only while the fence is open.
+    let (fence, gate) = Fence::for_tests();
+    let engine = |server: &Server| {
+        gate.open();
+        let dependencies = dependencies(server.client(), ForeignPrefix);
+        Engine::new(&Scope::All, Dependencies { fence: fence.clone(), ..dependencies })
+    };
     run_engine(engine(&server), eventually("the shard reports it", || is_reported(stored()))).await;
 
     // The next process has only the status at first.
