@@ -6,15 +6,17 @@
 use std::mem;
 
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::ApiResource;
+use kube::api::Patch;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, Truth, Unit};
 use multigres_crds::{labels, names};
+use serde_json::json;
 
 use super::context::Context;
 use super::plan::ChildPlan;
 use super::secrets::other_shards;
 use super::stores::find;
+use crate::apply::patch_params;
 use crate::observe::ObjectKey;
 
 /// Leaves the lead of each database where it is, until the next leading shard is initialized.
@@ -72,8 +74,9 @@ pub async fn pass_map_on(shard: &MultiShard, cx: &Context, plan: &mut ChildPlan)
         return;
     }
     let is_held = others.iter().any(|other| owner.uid == other.uid_str() && has_map(other));
-    let resource = ApiResource::erase::<ConfigMap>(&());
-    if is_held || cx.applier.release(&resource, &key, &owner.uid).await.is_err() {
+    let patch = json!({"metadata": {"ownerReferences": [{"$patch": "delete", "uid": owner.uid.as_str()}]}});
+    let (api, patch) = (cx.api::<ConfigMap>(shard.namespace_str()), Patch::Strategic(patch));
+    if is_held || api.patch(&name, &patch_params(), &patch).await.is_err() {
         plan.manifests.retain(|manifest| manifest.key() != key);
     }
 }

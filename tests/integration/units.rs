@@ -122,6 +122,7 @@ async fn the_shard_map_outlasts_a_change_of_the_leading_shard() {
         |map: &Value| map["data"]["shards.txt"].as_str().is_some_and(|text| text.lines().count() == 3);
     let after = namespace.until("configmap", "small-orders-shards", "it has three shards", has_all).await;
     assert_eq!(after["metadata"]["uid"], before["metadata"]["uid"]);
+    assert_eq!(after["metadata"]["labels"], before["metadata"]["labels"]);
     assert_ne!(after["metadata"]["ownerReferences"], before["metadata"]["ownerReferences"]);
 }
 

@@ -124,7 +124,7 @@ impl Edit {
                 let protected = spec["deletionProtection"] == true;
                 spec["deletionProtection"] = (!protected).into();
             }
-            Self::Rewrite => rewrite(spec, rng),
+            Self::Rewrite => rewrite(spec, namespace, rng),
         }
         *spec != before
     }
@@ -205,7 +205,7 @@ fn release(spec: &mut Value, section: &str, cluster: &str, namespace: &str) {
 }
 
 /// Replaces the spec, except for the topology, by that of a generated cluster.
-fn rewrite(spec: &mut Value, rng: &mut StdRng) {
+fn rewrite(spec: &mut Value, namespace: &str, rng: &mut StdRng) {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &rng.random::<[u8; 32]>());
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
     let mut generated = generators::admissible().new_tree(&mut runner).unwrap().current();
@@ -226,5 +226,8 @@ fn rewrite(spec: &mut Value, rng: &mut StdRng) {
     if let Some(databases) = generated["spec"]["databases"].as_object_mut() {
         databases.remove("defaultDatabase");
     }
-    *spec = generated["spec"].take();
+    // Clusters with one name must not share a bucket either.
+    let own =
+        generated["spec"].to_string().replace(r#""bucket":"backups""#, &format!(r#""bucket":"{namespace}""#));
+    *spec = serde_json::from_str(&own).unwrap();
 }
