@@ -10,7 +10,7 @@ use super::{records, tenant, topology};
 use crate::reason::Reason;
 use crate::status::Trouble;
 
-/// What a child may do in its roots.
+/// The rights of a child in its roots.
 #[derive(Debug)]
 pub enum Standing {
     /// It may write its record and start pods.

@@ -25,7 +25,7 @@ const SUPERUSER: &str = "postgres";
 /// Query for the verifier of the superuser's password.
 const VERIFIER: &str =
     "select rolpassword from pg_catalog.pg_authid where rolname operator(pg_catalog.=) 'postgres'";
-/// Why a password is refused that is not usable.
+/// The reason for the refusal of an unusable password.
 const UNUSABLE: &str = "Standbys cannot log in to their primary with a password that has a colon, a backslash, a line break \
                         or a null character. Choose another one.";
 

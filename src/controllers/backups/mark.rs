@@ -22,7 +22,7 @@ const CHECK_INTERVAL: Duration = Duration::from_hours(1);
 /// Number of failed checks in a row after which they are reported. Single ones fail in failovers.
 const PATIENCE: u32 = 10;
 
-/// What is known about the mark of a shard's prefix.
+/// The last check of the mark of a shard's prefix.
 #[derive(Debug, Default)]
 pub struct Mark {
     /// Start of the last check.
@@ -37,7 +37,7 @@ enum State {
     #[default]
     Unknown,
     Own,
-    /// What is wrong, and what to do.
+    /// The problem and its remedy.
     Foreign(String),
 }
 
