@@ -229,7 +229,7 @@ async fn records_are_created_once() -> anyhow::Result<()> {
 async fn an_update_keeps_fields_of_others() -> anyhow::Result<()> {
     let server = Server::start().await?;
     let key = cell_key(ROOT, "zone1");
-    let before = [field_of_others(), desired_cell(&cell("old:2379")).encode_to_vec()].concat();
+    let before = [field_of_others(), desired_cell(&cell(&server.address)).encode_to_vec()].concat();
     server.put(&key, before).await;
 
     let cell = cell("new:2379");
