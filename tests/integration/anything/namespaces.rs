@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::Api;
 use kube::runtime::wait::await_condition;
@@ -16,7 +17,7 @@ use super::objects::{CLUSTERS, Requests, STATEFUL_SETS, path};
 use super::{create_namespace, operator};
 use crate::installation::eventually;
 
-/// Longest time for the deletion of a namespace. Only a failing test takes so long.
+/// Longest time in which no namespace goes. Only a failing test takes so long.
 const PATIENCE: Duration = Duration::from_mins(5);
 
 /// Deletes namespaces in a random order, and returns how many of them are gone in the end.
@@ -27,17 +28,21 @@ pub async fn delete_all(requests: &Requests, namespaces: &[String], seed: u64) -
         requests.delete(&format!("/api/v1/namespaces/{namespace}"), "Background").await;
     }
     let api: Api<Namespace> = Api::all(requests.0.clone());
-    let gone = order.iter().map(async |namespace| {
-        let none = |namespace: Option<&Namespace>| namespace.is_none();
-        let gone = timeout(PATIENCE, await_condition(api.clone(), namespace, none)).await;
-        let is_gone = matches!(gone, Ok(Ok(_)));
-        if !is_gone {
-            let (_, answer) = requests.get(&format!("/api/v1/namespaces/{namespace}")).await;
-            println!("namespace {namespace} is left: {}", answer["status"]);
+    let mut going: FuturesUnordered<_> = order
+        .iter()
+        .map(|namespace| await_condition(api.clone(), namespace, |found: Option<&Namespace>| found.is_none()))
+        .collect();
+    while let Ok(Some(watched)) = timeout(PATIENCE, going.next()).await {
+        watched.unwrap();
+    }
+    let mut gone = 0;
+    for namespace in &order {
+        match requests.get(&format!("/api/v1/namespaces/{namespace}")).await {
+            (404, _) => gone += 1,
+            (_, answer) => println!("namespace {namespace} is left: {}", answer["status"]),
         }
-        is_gone
-    });
-    join_all(gone).await.into_iter().filter(|gone| *gone).count()
+    }
+    gone
 }
 
 /// The clusters are in different states: just created, partly created, complete, being deleted, or released.
