@@ -199,6 +199,7 @@ impl Reason {
                 | Self::ApplyFailed
                 | Self::PasswordMissing
                 | Self::PasswordMismatch
+                | Self::SecretUnavailable
                 | Self::RolesRefused
                 | Self::TopologyRefused
                 | Self::TopologyConflict
