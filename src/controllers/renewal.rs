@@ -21,6 +21,7 @@ use super::intervals::FAST_POLL_INTERVAL;
 use super::secrets;
 use crate::events::EventReason;
 use crate::logins::secret_digest;
+use crate::observe::ObjectKey;
 use crate::reason::Reason;
 use crate::status::ConditionState;
 
@@ -98,8 +99,8 @@ pub fn internal_digest(trusted: &[u8], certificate: &[u8]) -> String {
     secret_digest(INTERNAL, &[trusted, certificate])
 }
 
-/// Reads a Secret regularly, and publishes an Event when it has changed. If the Secret cannot be read or used,
-/// returns its last known content, so that no pod is replaced.
+/// Reads a Secret regularly, or when the watch shows a change, and publishes an Event if it has another content. If the
+/// Secret cannot be read or used, returns its last known content, so that no pod is replaced.
 async fn check<K: Resource<DynamicType = ()>>(
     object: &K,
     cx: &Context,
@@ -111,7 +112,10 @@ async fn check<K: Resource<DynamicType = ()>>(
 ) -> Option<Reading> {
     let uid = object.uid_str();
     let known = memory.0.get(uid).filter(|(_, known)| known.secret.name == name);
+    let version =
+        cx.objects.get(&ObjectKey::new("Secret", object.namespace_str(), name)).map(|seen| seen.content);
     if let Some((at, known)) = &known
+        && known.version == version
         && at.elapsed() < SECRET_INTERVAL
     {
         return Some(known.following(before));
@@ -122,7 +126,7 @@ async fn check<K: Resource<DynamicType = ()>>(
         // The pods still use the previous certificate, whose expiry still matters.
         return known.map(|(_, known)| known.following(before));
     };
-    memory.0.insert(uid, (Instant::now(), reading.clone()));
+    memory.0.insert(uid, (Instant::now(), Reading { version, ..reading.clone() }));
     let reading = reading.following(before);
     if reading.secret.renewed.as_ref() != before.and_then(|before| before.renewed.as_ref()) {
         let note = format!("Secret {name} was changed: {effect}");

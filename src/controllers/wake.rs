@@ -21,6 +21,14 @@ pub fn wake(stores: &Stores, change: &Change, objects: &Objects) {
         if let Some(kind) = Kind::named(&owner.kind) {
             stores.wake(kind, &change.key.namespace, &owner.name);
         }
+        // The Secrets of a cluster have the certificate that the pods of all its children present.
+        if change.key.kind == "Secret" && Kind::named(&owner.kind) == Some(Kind::Cluster) {
+            for (child, _) in objects.controlled_by(&owner.uid) {
+                if let Some(kind) = Kind::named(&child.kind) {
+                    stores.wake(kind, &child.namespace, &child.name);
+                }
+            }
+        }
     }
     let by_labels = |observed: &&Observed| observed.owner.is_none() || change.key.kind == "Pod";
     for observed in observed().filter(by_labels) {

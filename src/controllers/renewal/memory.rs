@@ -26,6 +26,8 @@ pub(super) struct Reading {
     pub(super) secret: ReadSecret,
     /// Time at which the status begins to warn that the certificate in the Secret expires.
     pub(super) warns_from: Option<SystemTime>,
+    /// The version of the Secret that the watch showed before it was read. The Secrets of users are not watched.
+    pub(super) version: Option<u64>,
 }
 
 impl Reading {
@@ -35,7 +37,7 @@ impl Reading {
             digest: secret_digest(uid, values),
             ..ReadSecret::default()
         };
-        Self { secret, warns_from: None }
+        Self { secret, warns_from: None, version: None }
     }
 
     /// This reading, compared with the one in the status. Pods are replaced only if the same Secret has other
@@ -47,6 +49,6 @@ impl Reading {
             Some(before) if is_changed(before) => Some(self.secret.digest.clone()),
             before => before.and_then(|before| before.renewed.clone()),
         };
-        Self { secret: ReadSecret { renewed, ..self.secret.clone() }, warns_from: self.warns_from }
+        Self { secret: ReadSecret { renewed, ..self.secret.clone() }, ..*self }
     }
 }

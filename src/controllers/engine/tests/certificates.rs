@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::super::*;
 use super::server::Server;
-use super::{cluster, dependencies, eventually, run_engine};
+use super::{PATIENCE, cluster, dependencies, eventually, run_engine};
 use crate::build::internal_tls;
 use crate::topology::Absent;
 
@@ -52,4 +52,32 @@ async fn a_wrong_clock_affects_only_clusters_without_a_certificate() {
         assert_eq!(status().contains("ahead of the API server's"), !is_right);
         assert_eq!(server.count("toposervers", "shop") > 0, exists || is_right);
     }
+}
+
+/// Admission announces the restart, so it must not wait for the next regular reading of the Secret.
+#[tokio::test]
+async fn a_certificate_with_other_names_reaches_all_children_at_once() {
+    let server = Server::default();
+    let mut cluster = cluster("shop");
+    cluster["spec"]["tls"] = json!({"internal": true});
+    server.create("multigresclusters", cluster);
+    let children =
+        [("toposervers", "shop-etcd"), ("multiadmins", "shop-admin"), ("multiorches", "shop-orch")];
+    let all_have = |field: &str| {
+        children.iter().all(|(resource, name)| {
+            let child = server.get(resource, "shop", name).unwrap_or_default();
+            child["status"]["internalCertificate"][field].is_string()
+        })
+    };
+    let engine = Engine::new(&Scope::All, dependencies(server.client(), Absent));
+    run_engine(engine, async {
+        eventually("the children have the certificate", || all_have("digest")).await;
+        assert!(!all_have("renewed"));
+        let mut changed = server.get("multigresclusters", "shop", "shop").unwrap();
+        changed["spec"]["cells"]["templates"][0]["spec"]["topoServer"] = json!({"managedSpec": {}});
+        changed["metadata"]["generation"] = 2.into();
+        server.create("multigresclusters", changed);
+        timeout(PATIENCE / 2, eventually("they have the new one", || all_have("renewed"))).await.unwrap();
+    })
+    .await;
 }
