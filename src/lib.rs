@@ -2,14 +2,12 @@
 //!
 //! Data flows in one direction. `multigres_crds::resolve` turns an admitted cluster into its children, [`build`]
 //! turns each child into Kubernetes objects, and [`apply`] writes them. [`observe`] watches these objects, and
-//! [`status`] summarizes them. `resolve`, [`build`] and [`status`] are pure functions, and so are the planners in
-//! [`rollout`], [`backup`], [`logins`] and [`etcd`]. The [`controllers`] call them for each change, and carry out
-//! the result.
+//! [`status`] summarizes them. `resolve`, [`build`] and [`status`] are pure functions, and so is all of
+//! `multigres_planner`. The [`controllers`] call them for each change, and carry out the result.
 
 pub mod admission;
 pub mod api_error;
 pub mod apply;
-pub mod backup;
 pub mod build;
 pub mod cli;
 pub mod client;
@@ -17,18 +15,15 @@ pub mod clock;
 pub mod controllers;
 pub mod crd_check;
 pub mod election;
-pub mod etcd;
 pub mod events;
 pub mod impact;
 pub mod install;
 pub mod leadership;
 pub mod logging;
-pub mod logins;
 pub mod memory;
 pub mod metrics;
 pub mod observe;
 pub mod operator;
-pub mod reason;
 pub mod rollout;
 pub mod server;
 pub mod signal;

@@ -4,7 +4,10 @@
 //! one [`RolloutStep`], and the reason for waiting if work remains. StatefulSets cannot do this: each replaces its
 //! pods without regard to their roles and to the other pools of the shard.
 
-use crate::reason::Reason;
+use std::collections::BTreeMap;
+use std::fmt;
+
+use multigres_planner::Reason;
 
 pub mod lost;
 pub mod stranded;
@@ -16,9 +19,6 @@ mod without_primary;
 
 #[cfg(test)]
 mod properties;
-
-use std::collections::BTreeMap;
-use std::fmt;
 
 pub use plan::{obstacle, plan};
 pub use readiness::ReadySince;

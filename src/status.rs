@@ -1,6 +1,8 @@
 //! Computes the status of each object. It is a pure function of the observations, so the status of an idle cluster
 //! never changes.
 
+pub mod backups;
+
 mod cluster;
 mod conditions;
 mod news;

@@ -35,16 +35,18 @@ use std::collections::BTreeSet;
 use async_trait::async_trait;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, TopologyReference, Truth};
 
-pub use backups::{BackupOrder, Expiry, LONGEST_BACKUP, StoredBackup};
+pub use backups::BackupOrder;
 pub use client::Client;
 pub use credentials::{ClientCredentials, ComponentTls};
 pub use error::Error;
 pub use etcd::Etcd;
-pub use members::{EtcdMember, EtcdState, MemberChange};
+pub use members::EtcdState;
 pub use merge::MalformedMessage;
+pub use multigres_planner::backup::{Expiry, StoredBackup};
+pub use multigres_planner::etcd::{EtcdMember, MemberChange};
+pub use multigres_planner::roles::{HiddenFault, PoolerId, PoolerState, Role, Roles};
 pub use owner::Owner;
 pub use proto::multigres::Id;
-pub use roles::{HiddenFault, PoolerState, Role, Roles};
 pub use tenant::{Pods, Tenant};
 
 /// Number of attempts to write a key that others write at the same time.

@@ -9,6 +9,7 @@ use multigres_crds::revision::{REVISION_2, REVISION_3, REVISION_4};
 use multigres_crds::v1alpha1::{
     MultiShardSpec, ResolvedContainer, S3Backup, SecretKeyReference, ShardPool, StringMap,
 };
+use multigres_planner::logins::MONITOR;
 use sha2::{Digest, Sha256};
 
 use super::container::{
@@ -16,16 +17,14 @@ use super::container::{
     with_readiness_interval,
 };
 use super::observability::{with_metrics, with_pgctld_metrics};
-use super::parameters::CONFIGURATION_PATH;
+use super::parameters::{self, CONFIGURATION_PATH};
 use super::pod::Pod;
 use super::ports::{
     EXPORTER_METRICS, PGBACKREST, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP, POSTGRES,
 };
 use super::{
-    Environment, bucket_check, hang, internal_tls, own_image, parameters, pgbackrest, pgpass, recovery,
-    topology, volume,
+    Environment, bucket_check, hang, internal_tls, own_image, pgbackrest, pgpass, recovery, topology, volume,
 };
-use crate::logins::MONITOR;
 
 /// Mount path of a shard's backup volume, which is also the `path` in the topology's Database record.
 pub const BACKUP_PATH: &str = "/backups";

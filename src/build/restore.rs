@@ -20,6 +20,7 @@ use multigres_crds::labels::{Component, Labels};
 use multigres_crds::v1alpha1::{
     DurabilityPolicy, MultiShard, RestoreFrom, RestoreTarget, ShardPool, StringMap,
 };
+use multigres_planner::logins::settings_of_superuser;
 use sha2::{Digest, Sha256};
 
 use super::container::{container, env, literal};
@@ -29,7 +30,6 @@ use super::pod::Pod;
 use super::pooler::{CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, POOLER_DIR};
 use super::repository::{Repository, SOURCE};
 use super::{Manifest, own_image, recovery, volume};
-use crate::logins::settings_of_superuser;
 
 /// Label with a digest of `restoreFrom`.
 pub const REQUEST: &str = "multigres.com/restore";

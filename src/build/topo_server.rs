@@ -9,6 +9,7 @@ use multigres_crds::labels::{INTERNAL_TLS, Labels};
 use multigres_crds::names;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::v1alpha1::{ReadSecret, TopoServer, TopoServerSpec};
+use multigres_planner::etcd::{Bootstrap, INITIAL_CLUSTER, INITIAL_CLUSTER_STATE, Peer};
 
 use super::container::{
     config_env, container, http_get, port, variables, with_liveness_interval, with_read_only_root,
@@ -18,7 +19,6 @@ use super::object::{headless_service, metadata, one_may_be_missing, selector, se
 use super::pod::Pod;
 use super::ports::ETCD_METRICS;
 use super::{Build, Environment, Manifest, internal_tls, network_policy, volume};
-use crate::etcd::{Bootstrap, INITIAL_CLUSTER, INITIAL_CLUSTER_STATE, Peer};
 
 /// Environment variable, and key in the ConfigMap, with the maximum size of the database in bytes.
 const QUOTA: &str = "ETCD_QUOTA_BACKEND_BYTES";

@@ -25,9 +25,14 @@ use multigres_crds::v1alpha1::{
     BackupStatus, BackupType, DrillResult, MultiShard, MultigresBackup, MultigresBackupStatus, ShardBackup,
     Truth, condition,
 };
+use multigres_planner::Reason;
+use multigres_planner::backup::limit::FullBackup;
+use multigres_planner::backup::{
+    BackupPlan, BackupRequest, BackupSource, BackupStep, BackupView, BackupWait, Rollout, abandoned, expiry,
+    kind, part, plan, taken,
+};
 use tokio::time::Instant;
 
-pub use self::mark::{foreign_prefix, stranger};
 use self::memory::{DueWork, KnownBackups};
 use self::readers::has_reader;
 use self::records::{Records, is_about, key};
@@ -36,19 +41,15 @@ use self::tasks::{Order, TaskContext};
 use super::context::Context;
 use super::plan::ChildPlan;
 use super::{drill, topology, volumes};
-use crate::backup::limit::FullBackup;
-use crate::backup::part;
-use crate::backup::{
-    BACKED_UP, BackupPlan, BackupRequest, BackupSource, BackupStep, BackupView, BackupWait, Health, Rollout,
-    abandoned, expiry, kind, plan, taken,
-};
 use crate::events::EventReason;
 use crate::metrics::ShardGauges;
 use crate::observe::ObjectKey;
-use crate::reason::Reason;
 use crate::rollout::RolloutStep;
+use crate::status::backups::{BACKED_UP, Health};
 use crate::status::{ConditionState, Trouble};
 use crate::topology::{Access, Expiry, Id, Roles, StoredBackup};
+
+pub use self::mark::{foreign_prefix, stranger};
 
 /// Time for which archiving must have failed before it is reported. PostgreSQL retries after a minute.
 const FAILING: Duration = Duration::from_secs(90);
@@ -162,7 +163,7 @@ async fn execute_step(shard: &MultiShard, cx: &Context, roles: &Roles, step: &Ba
         BackupStep::GiveUp { .. } => ("", false),
     };
     let Some((reference, record)) = record(cx, uid) else { return };
-    let pooler = roles.members.get(pod).map(|member| member.id.clone()).unwrap_or_default();
+    let pooler = roles.members.get(pod).map(|member| Id::from(&member.id)).unwrap_or_default();
     let order = Order { record, reference, uid: uid.clone(), pod: pod.to_owned(), pooler, from_primary };
     let Some(context) = task_context(shard, cx).await else { return };
     // A standby needs its primary to start and to finish a backup.
@@ -218,7 +219,7 @@ fn surplus(shard: &MultiShard, cx: &Context, backups: &[StoredBackup]) -> Option
 }
 
 fn pooler(roles: &Roles, pod: &str) -> Id {
-    roles.members.get(pod).map(|member| member.id.clone()).unwrap_or_default()
+    roles.members.get(pod).map(|member| Id::from(&member.id)).unwrap_or_default()
 }
 
 /// Access to the topology of a shard.

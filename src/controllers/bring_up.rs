@@ -13,12 +13,12 @@ use kube::Resource;
 use multigres_crds::kind::{ChildKind, StoredObject};
 use multigres_crds::resolve::{self, Children};
 use multigres_crds::v1alpha1::{MultiOrch, MultiShard, MultigresCluster, READY, Truth, condition};
+use multigres_planner::Reason;
 
 use super::context::Context;
 use super::restore;
 use super::stores::find;
 use crate::events::EventReason;
-use crate::reason::Reason;
 
 /// Longest time with a single orchestrator. If an instance never starts, the others still need a failover when a
 /// cell is lost.

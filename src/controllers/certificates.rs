@@ -7,13 +7,13 @@ use k8s_openapi::api::core::v1::Secret;
 use multigres_certs::SecretData;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Reason;
 
 use super::context::Context;
 use super::secrets;
 use crate::apply::{Outcome, OwnerReference};
 use crate::build::{pgbackrest, secrets as manifests};
 use crate::observe::ObjectKey;
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 /// Interval at which certificates are checked.

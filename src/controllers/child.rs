@@ -9,6 +9,7 @@ use kube::Resource;
 use kube::core::NamespaceResourceScope;
 use multigres_crds::resolve::ChildType;
 use multigres_crds::v1alpha1::{PodSettings, ReadSecret, TopologyReference};
+use multigres_planner::Reason;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -17,7 +18,6 @@ use super::plan::ChildPlan;
 use super::tenant::InCluster;
 use crate::apply::OwnerReference;
 use crate::build::{Build, Manifest};
-use crate::reason::Reason;
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
 use crate::topology::{self, Access, RecordWrite};
 

@@ -4,6 +4,9 @@ mod multi_shard;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use multigres_crds::v1alpha1::*;
+use multigres_planner::Reason;
+use multigres_planner::etcd::quorum;
+use own_fields;
 
 use super::child::{Child, Observation, StatusParts, TopologyRecord};
 use super::context::Context;
@@ -11,8 +14,6 @@ use super::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use super::plan::ChildPlan;
 use super::{etcd, renewal, rollout, topology};
 use crate::build::Manifest;
-use crate::etcd::quorum;
-use crate::reason::Reason;
 use crate::status::{Requirement, Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite};
 
@@ -42,7 +43,6 @@ macro_rules! own_fields {
         }
     };
 }
-use own_fields;
 
 impl Child for TopoServer {
     own_fields!(TopoServerStatus);

@@ -7,24 +7,22 @@ use std::time::Duration;
 use kube::runtime::reflector::ObjectRef;
 use kube::runtime::watcher::Event;
 use kube::{Resource, ResourceExt};
-use multigres_crds::children_by;
 use multigres_crds::kind::{ChildKind, Kind};
-use multigres_crds::labels;
 use multigres_crds::resolve::{self, ChildType, Children};
 use multigres_crds::v1alpha1::*;
+use multigres_crds::{children_by, labels};
+use multigres_planner::Reason;
 use multigres_webhooks::knowledge::footprint::{Conflict, Neighbor};
 
-use super::bring_up;
 use super::context::{Context, Error};
 use super::controller::Controlled;
 use super::intervals::{POLL_INTERVAL, cache_poll};
 use super::objects::apply;
 use super::stores::{StoredKind, Stores, find};
-use super::{etcd, internal_tls, kept_parts, lead, records, shared_gateways, stalled, topology};
+use super::{bring_up, etcd, internal_tls, kept_parts, lead, records, shared_gateways, stalled, topology};
 use crate::build::{self, Manifest, POD_MONITOR};
 use crate::events::EventReason;
 use crate::observe::{ClusterIndex, ObjectKey, Observed};
-use crate::reason::Reason;
 use crate::status::{ClusterView, Trouble, cluster_status, conditions};
 
 impl Controlled for MultigresCluster {

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use kube::Client;
 use kube::api::{Api, ApiResource, Patch, PatchParams};
-use kube::{Resource, ResourceExt};
+use kube::{Client, Resource, ResourceExt};
 use multigres_certs::PeerSecrets;
 use multigres_crds::kind::{Kind, StoredObject};
+use multigres_planner::Reason;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
@@ -38,7 +38,6 @@ use crate::events::Events;
 use crate::memory::{Memories, PerObject};
 use crate::metrics::{Metrics, QueuedObject, ShardFacts};
 use crate::observe::{Change, ClusterIndex, ObjectKey, Objects, Observed, Received};
-use crate::reason::Reason;
 use crate::rollout::{Leaderless, ReadySince};
 use crate::status::{Trouble, is_starting};
 use crate::topology::Topology;

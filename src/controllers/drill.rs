@@ -9,16 +9,16 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::schedule::Schedule;
 use multigres_crds::v1alpha1::{DrillResult, DrillStatus, MultiShard, Truth, condition};
+use multigres_planner::Reason;
 
 use super::context::Context;
 use super::job_message;
 use super::plan::{ChildPlan, missing};
-use crate::backup::BACKED_UP;
 use crate::build::restore;
 use crate::events::EventReason;
 use crate::observe::{JobRun, ObjectKey};
-use crate::reason::Reason;
 use crate::status::Trouble;
+use crate::status::backups::BACKED_UP;
 
 /// Longest time after a scheduled run at which the first drill of a shard can still start. Earlier runs do not
 /// count, because the schedule may be newer than they are.

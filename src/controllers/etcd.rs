@@ -13,6 +13,8 @@ use multigres_crds::address;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::revision::REVISION_2;
 use multigres_crds::v1alpha1::{TopoServer, TopologyReference, TopologyTls};
+use multigres_planner::Reason;
+use multigres_planner::etcd::{Bootstrap, MemberAction, MemberPlan, MemberStep, Peer, PodState, quorum};
 
 use self::observation::{EtcdObservation, SeenPod};
 use super::child::Observation;
@@ -22,10 +24,8 @@ use super::plan::ChildPlan;
 use super::topology;
 use crate::api_error;
 use crate::build::{self, Manifest};
-use crate::etcd::{Bootstrap, MemberAction, MemberPlan, MemberStep, Peer, PodState, quorum};
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
-use crate::reason::Reason;
 use crate::status::Trouble;
 use crate::topology::{Access, EtcdState, MemberChange};
 
@@ -75,7 +75,7 @@ async fn observe_etcd(server: &TopoServer, cx: &Context, peers: &[Peer]) -> Etcd
         && peers.iter().any(|peer| peer.entry(&state.members).is_some())
     {
         let pods: Vec<_> = seen.pods.iter().map(|pod| (pod.peer.clone(), pod.state)).collect();
-        seen.plan = crate::etcd::plan(&pods, &state.members);
+        seen.plan = multigres_planner::etcd::plan(&pods, &state.members);
     }
     seen
 }

@@ -10,6 +10,7 @@ use multigres_certs::PeerSecrets;
 use multigres_crds::kind::{ChildKind, StoredObject};
 use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_crds::{names, resolve, with_child_type};
+use multigres_planner::Reason;
 
 use super::child::Child;
 use super::context::Context;
@@ -17,7 +18,6 @@ use super::{certificates, renewal, secrets};
 use crate::apply::OwnerReference;
 use crate::build::internal_tls as build;
 use crate::observe::ObjectKey;
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 /// Ensures that a cluster that uses TLS internally has a valid certificate. Its pods need it to start.

@@ -11,10 +11,10 @@ use multigres_crds::v1alpha1::{
     MultiCell, MultiCellSpec, MultiOrch, MultiOrchSpec, MultiShard, MultiShardSpec, MultigresCluster,
     TopoServer, TopoServerSpec,
 };
+use multigres_planner::Reason;
 
 use super::stores::{Stores, controlled};
 use crate::observe::ObjectKey;
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 /// Prefixes of the labels that the operator sets on children.

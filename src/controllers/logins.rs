@@ -16,17 +16,17 @@ use kube::Resource;
 use multigres_crds::defaults;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, Truth};
+use multigres_planner::Reason;
+use multigres_planner::logins::{FoundRole, MONITOR, ROLES, RolePlan, WantedRole, plan, protection};
+use multigres_planner::password::StoredPassword;
 use multigres_webhooks::report::quote;
 
 use super::context::Context;
-use super::password::StoredPassword;
 use super::{rotation, secrets, topology};
 use crate::apply::OwnerReference;
 use crate::build::secrets::{monitor, role_connection};
 use crate::events::EventReason;
-use crate::logins::{FoundRole, MONITOR, ROLES, RolePlan, WantedRole, plan, protection};
 use crate::observe::ObjectKey;
-use crate::reason::Reason;
 use crate::status::Trouble;
 use crate::topology::Roles;
 

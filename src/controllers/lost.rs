@@ -130,7 +130,7 @@ fn find(shard: &MultiShard, cx: &Context, roles: &Roles, uid: &str) -> Option<Lo
         observed.is_some_and(|observed| observed.uid == uid)
     };
     let (pod, member) = roles.members.iter().find(|(pod, _)| has_uid(pod))?;
-    Some(LostInstance { pod: pod.clone(), uid: uid.to_owned(), id: member.id.clone() })
+    Some(LostInstance { pod: pod.clone(), uid: uid.to_owned(), id: (&member.id).into() })
 }
 
 /// True if the pod is ready, or if it was replaced by another one with the same name.

@@ -301,7 +301,7 @@ mod tests {
     use multigres_crds::v1alpha1::{DrillResult, MultiShardStatus};
 
     use super::*;
-    use crate::reason::Reason;
+    use multigres_planner::Reason;
 
     #[test]
     fn the_last_drill_of_this_process_comes_before_that_of_the_status() {

@@ -1,9 +1,10 @@
 //! The plan of a child: which objects may be applied now, and the next step.
 
+use multigres_planner::Reason;
+
 use super::etcd::observation::EtcdObservation;
 use crate::build::Manifest;
 use crate::observe::{ObjectKey, Observed};
-use crate::reason::Reason;
 use crate::rollout::{RolloutPlan, RolloutStep};
 use crate::status::{ConditionState, Trouble};
 use crate::topology::Roles;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
+use multigres_planner::Reason;
 
 use super::child::{Child, Observation, Prepared, StatusParts};
 use super::context::{Context, Error};
@@ -19,7 +20,6 @@ use crate::apply::OwnerReference;
 use crate::build::Manifest;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
-use crate::reason::Reason;
 use crate::status::{Circumstances, ConditionState, Survey, Trouble, child_conditions, conditions};
 use crate::topology::RecordWrite;
 

@@ -10,6 +10,7 @@ use kube::ResourceExt;
 use kube::api::Patch;
 use multigres_crds::address::is_managed_etcd;
 use multigres_crds::kind::StoredObject;
+use multigres_planner::Reason;
 use serde_json::json;
 
 use super::child::Child;
@@ -18,7 +19,6 @@ use super::{roots, topology};
 use crate::api_error;
 use crate::apply::patch_params;
 use crate::events::EventReason;
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 /// Keeps a child until its record is removed.

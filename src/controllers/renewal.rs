@@ -12,6 +12,8 @@ use kube::Resource;
 use multigres_certs::Credentials;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, MultiCell, MultiShard, ReadSecret};
+use multigres_planner::Reason;
+use multigres_planner::logins::secret_digest;
 use tokio::time::Instant;
 
 use self::memory::{ReadSecrets, Reading};
@@ -20,9 +22,7 @@ use super::context::Context;
 use super::intervals::FAST_POLL_INTERVAL;
 use super::secrets;
 use crate::events::EventReason;
-use crate::logins::secret_digest;
 use crate::observe::ObjectKey;
-use crate::reason::Reason;
 use crate::status::ConditionState;
 
 /// Interval at which a Secret is read.

@@ -7,6 +7,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{self, MultiShard, RestoreFrom, Truth};
+use multigres_planner::Reason;
 
 use super::context::Context;
 use super::job_message;
@@ -15,7 +16,6 @@ use crate::build::repository::Repository;
 use crate::build::restore::{self, REQUEST};
 use crate::events::EventReason;
 use crate::observe::{JobRun, ObjectKey, Observed};
-use crate::reason::Reason;
 use crate::status::{ConditionState, Trouble};
 
 /// Type of the condition about a restore.

@@ -3,11 +3,11 @@
 use multigres_crds::address::is_managed_etcd;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::TopologyReference;
+use multigres_planner::Reason;
 
 use super::child::Child;
 use super::context::Context;
 use super::{records, tenant, topology};
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 /// The rights of a child in its roots.

@@ -13,12 +13,12 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, SecretKeyReference, Truth};
+use multigres_planner::Reason;
+use multigres_planner::logins::{is_verifier_of, set_password};
 
 use super::context::Context;
 use super::{rollout, topology};
 use crate::events::EventReason;
-use crate::logins::{is_verifier_of, set_password};
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 const SUPERUSER: &str = "postgres";

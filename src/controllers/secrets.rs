@@ -10,6 +10,7 @@ use kube::Resource;
 use kube::api::{Api, Patch};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Reason;
 use rand::Rng;
 use rand::distr::Alphanumeric;
 use serde_json::json;
@@ -19,7 +20,6 @@ use crate::api_error;
 use crate::apply::{Applied, ApplyError, Cached, OwnerReference, patch_params};
 use crate::build::Manifest;
 use crate::observe::ObjectKey;
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 /// Number of characters of a generated password, which have about 190 bits of entropy.

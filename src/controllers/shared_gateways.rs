@@ -15,6 +15,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Component, Labels};
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster, SHARED_GATEWAYS, Truth, condition};
 use multigres_crds::{defaults, resolve};
+use multigres_planner::Reason;
 use multigres_webhooks::report::quote;
 
 use super::context::Context;
@@ -23,7 +24,6 @@ use super::topology;
 use crate::api_error;
 use crate::events::EventReason;
 use crate::observe::Observed;
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 /// The state of a cluster's own gateways.

@@ -18,13 +18,13 @@ use std::time::Instant;
 use kube::Resource;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Reason;
 
 use super::context::Context;
 use super::plan::ChildPlan;
 use super::{rollout, topology};
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
-use crate::reason::Reason;
 use crate::rollout::stranded::{EvictionCause, FreeingStep};
 use crate::status::Trouble;
 use crate::topology::{HiddenFault, Role, Roles};

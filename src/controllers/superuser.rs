@@ -7,19 +7,19 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
 use multigres_crds::v1alpha1::{MultiShard, SecretKeyReference};
+use multigres_planner::Reason;
+use multigres_planner::password::{PasswordVerdict, StoredPassword, judge};
 use serde_json::{Value, json};
 
 use super::child::Prepared;
 use super::context::Context;
-use super::password::{self, PasswordVerdict, StoredPassword, judge};
 use super::secrets::{may_exist, other_shards, random_password, read, secrets_digest, unreadable};
-use super::{rotation, volumes};
+use super::{password, rotation, volumes};
 use crate::api_error;
 use crate::apply::{ApplyError, OwnerReference, patch_params, post_params};
 use crate::build::{Build, Manifest, Ownership, secrets};
 use crate::events::EventReason;
 use crate::observe::Observed;
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 /// Ensures that the password of a shard exists, and the connection Secret if this shard is responsible for it.

@@ -11,11 +11,11 @@ use kube::{Client, Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Component};
 use multigres_crds::v1alpha1::*;
+use multigres_planner::Reason;
 
 use super::context::Context;
 use crate::api_error;
 use crate::observe::{ObjectKey, Objects};
-use crate::reason::Reason;
 use crate::status::Trouble;
 use crate::topology::{Error, Pods, Tenant};
 

@@ -5,12 +5,12 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{LocalObjectReference, MultiShard, TopologyReference, TopologyTls, Truth};
+use multigres_planner::Reason;
 
 use super::context::Context;
 use super::secrets;
 use super::tenant::{self, InCluster};
 use crate::observe::ObjectKey;
-use crate::reason::Reason;
 use crate::status::Trouble;
 use crate::topology::{Access, ClientCredentials, ComponentTls, Error, Id};
 

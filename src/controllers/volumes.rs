@@ -14,6 +14,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::quantity::Quantity;
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Reason;
 use serde_json::json;
 
 use super::context::Context;
@@ -21,7 +22,6 @@ use crate::api_error;
 use crate::apply::patch_params;
 use crate::build::{DATA, Manifest};
 use crate::observe::{ObjectKey, Observed};
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 /// Applies changes to volumes that Kubernetes allows. Returns false if there are none.

@@ -2,12 +2,12 @@
 
 use std::io;
 
+use multigres_planner::Reason;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use strum::IntoEnumIterator;
 
 use super::{MANUAL, NAME};
-use crate::reason::Reason;
 
 const ALERTS: &str = include_str!("alerts.yaml");
 

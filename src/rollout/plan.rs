@@ -3,10 +3,11 @@
 
 use std::time::Duration;
 
+use multigres_planner::Reason;
+
 use super::{
     Membership, Outdated, PodView, PoolView, RolloutPlan, RolloutStep, ShardView, Wait, WithoutPrimary,
 };
-use crate::reason::Reason;
 
 /// Time for which all pods must be ready before a step. Orchestrators and gateways check the instances every five
 /// seconds, and must know the current state.

@@ -79,7 +79,7 @@ impl StrandedShard<'_> {
         if roles.serving_writes == Truth::True && self.has_copies(&standbys) {
             let (pod, member) =
                 standbys.iter().find(|(pod, member)| member.abandoned && self.is_abandoned(pod))?;
-            return Some(FreeingStep::Remove { pod: (*pod).clone(), id: member.id.clone() });
+            return Some(FreeingStep::Remove { pod: (*pod).clone(), id: (&member.id).into() });
         }
         let cause = self.eviction_cause(&standbys)?;
         (self.may_evict && self.is_calm && roles.unseen.is_empty())
@@ -125,7 +125,7 @@ pub(crate) mod tests {
 
     /// A standby in a cell, which streams, is stranded, or neither.
     pub(crate) fn standby(cell: &str, streaming: bool, abandoned: bool) -> PoolerState {
-        let id = Id { cell: cell.to_owned(), ..Id::default() };
+        let id = crate::topology::PoolerId { cell: cell.to_owned(), name: String::new() };
         PoolerState {
             role: Some(Role::Standby),
             streaming,
@@ -180,7 +180,8 @@ pub(crate) mod tests {
 
     #[test]
     fn a_stranded_standby_is_removed_from_the_cohort() {
-        let freed = Some(FreeingStep::Remove { pod: "c".to_owned(), id: standby("1", false, true).id });
+        let freed =
+            Some(FreeingStep::Remove { pod: "c".to_owned(), id: (&standby("1", false, true).id).into() });
         for (what, time, roles, policy, expected) in [
             ("for long enough", 30, one_stranded(Truth::True, "1"), AtLeast2, &freed),
             ("it may be recruited just now", 29, one_stranded(Truth::True, "1"), AtLeast2, &None),

@@ -13,8 +13,8 @@ use multigres_crds::v1alpha1::*;
 use multigres_crds::with_child_type;
 
 use self::conditions::{availability, cluster_conditions};
+use super::backups::over_all;
 use super::conditions::{ConditionState, Trouble};
-use crate::backup::over_all;
 
 /// Input of a cluster's status.
 #[derive(Debug, Default)]

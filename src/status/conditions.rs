@@ -2,9 +2,9 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use multigres_crds::v1alpha1::{self, PROGRESSING, READY, STALLED, Truth};
+use multigres_planner::Reason;
 
 use super::survey::Survey;
-use crate::reason::Reason;
 
 /// A condition without its transition time.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,9 +1,8 @@
 //! Decides if a change of a status must be written at once. Status writes are expensive for the API server, and the
 //! status of a new cluster changes with each of its pods.
 
+use multigres_planner::Reason;
 use serde_json::{Map, Value};
-
-use crate::reason::Reason;
 
 /// Reasons whose messages change with each pod that starts.
 const STARTING: [Reason; 5] =

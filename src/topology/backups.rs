@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use multigres_planner::backup::{Expiry, LONGEST_BACKUP, StoredBackup};
 use tonic::Code;
 
 use super::proto::multigres::backup_metadata::Status;
@@ -17,8 +18,6 @@ use super::registered::Registered;
 use super::rpc::BOUND;
 use super::{Error, sql};
 
-/// Longest duration of a backup. Multigres v0.1.0 limits the backup itself to 30 minutes, and its verification to 10.
-pub const LONGEST_BACKUP: Duration = Duration::from_mins(45);
 /// Longest duration of an expiration. Multigres v0.1.0 limits it to 10 minutes, and lists the backups before and
 /// after.
 const EXPIRE: Duration = Duration::from_mins(12);
@@ -55,39 +54,6 @@ pub struct BackupOrder {
     pub type_: &'static str,
     /// ID by which the backup can be found later.
     pub job: String,
-}
-
-/// The backups to expire.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Expiry {
-    /// All except this many.
-    Beyond {
-        /// Number of full backups to keep, with everything that depends on them.
-        full: i32,
-        /// Number of differential backups to keep.
-        differential: i32,
-    },
-    /// This backup, and those that depend on it.
-    Backup(String),
-}
-
-/// A backup in a repository.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StoredBackup {
-    /// pgBackRest's label.
-    pub id: String,
-    /// Job for which it was taken: [`BackupOrder::job`].
-    pub job: String,
-    /// True if it can be restored.
-    pub complete: bool,
-    /// Uncompressed size of the data.
-    pub size: u64,
-    /// WAL position at which it is consistent.
-    pub stop_lsn: String,
-    /// Service id of the pooler that took it.
-    pub pooler: String,
-    /// True if this pooler was the primary.
-    pub from_primary: bool,
 }
 
 /// Makes a pooler take a backup. Returns its id after the verification.
@@ -127,7 +93,7 @@ pub async fn list(pooler: &Registered<MultiPooler>) -> Result<Vec<StoredBackup>,
 
 /// Makes a pooler expire backups, and WAL that no remaining backup needs. Returns the ids of the removed backups.
 pub async fn expire(pooler: &Registered<MultiPooler>, expiry: &Expiry) -> Result<Vec<String>, Error> {
-    let request = ExpireBackupsRequest { overrides: expiry.options() };
+    let request = ExpireBackupsRequest { overrides: options(expiry) };
     let response: ExpireBackupsResponse =
         pooler.peer()?.call_any_within(&EXPIRE_BACKUPS, request, EXPIRE).await?;
     Ok(response.expired_backup_ids)
@@ -138,20 +104,18 @@ pub async fn failed_segment(primary: &Registered<MultiPooler>) -> Result<Option<
     sql::execute(primary, FAILED_SEGMENT.to_owned(), BOUND).await
 }
 
-impl Expiry {
-    /// Options of `pgbackrest expire`.
-    fn options(&self) -> BTreeMap<String, String> {
-        let options = match self {
-            Self::Beyond { full, differential } => vec![
-                ("repo1_retention_full", full.to_string()),
-                ("repo1_retention_diff", differential.to_string()),
-            ],
-            // pgBackRest also removes WAL that is older than the retention in its configuration, which is 7 full backups in
-            // Multigres v0.1.0. A database that keeps more could no longer be restored to every moment.
-            Self::Backup(id) => vec![("set", id.clone()), ("repo1_retention_archive", ALL.to_owned())],
-        };
-        options.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
-    }
+/// Options of `pgbackrest expire`.
+fn options(expiry: &Expiry) -> BTreeMap<String, String> {
+    let options = match expiry {
+        Expiry::Beyond { full, differential } => vec![
+            ("repo1_retention_full", full.to_string()),
+            ("repo1_retention_diff", differential.to_string()),
+        ],
+        // pgBackRest also removes WAL that is older than the retention in its configuration, which is 7 full backups in
+        // Multigres v0.1.0. A database that keeps more could no longer be restored to every moment.
+        Expiry::Backup(id) => vec![("set", id.clone()), ("repo1_retention_archive", ALL.to_owned())],
+    };
+    options.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
 impl From<BackupMetadata> for StoredBackup {

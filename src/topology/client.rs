@@ -17,9 +17,9 @@ use super::merge::{MalformedMessage, WireFields, merge};
 use super::proto::etcd::KeyValue;
 use super::proto::multigres::{Cell, Id, MultiPooler, Status, StatusResponse};
 use super::registered::Registered;
-use super::roles::{ObservedPooler, Roles, cohort_leader, roles};
+use super::roles::{ObservedPooler, cohort_leader, roles};
 use super::{
-    ATTEMPTS, Access, BackupOrder, Error, EtcdState, Expiry, MemberChange, RecordWrite, StoredBackup,
+    ATTEMPTS, Access, BackupOrder, Error, EtcdState, Expiry, MemberChange, RecordWrite, Roles, StoredBackup,
     Topology, backups, orch, poolers, prefix, repair, root, sql,
 };
 

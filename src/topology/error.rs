@@ -1,10 +1,10 @@
 //! Reasons why a call to the topology failed.
 
+use multigres_planner::Reason;
 use tonic::Code;
 
 use super::desired::mark_key;
 use super::merge::MalformedMessage;
-use crate::reason::Reason;
 
 /// Reason why a call to the topology failed.
 #[derive(Clone, Debug, thiserror::Error)]

@@ -7,8 +7,9 @@ use multigres_crds::address;
 use prost::Message;
 
 use super::Error;
+use super::EtcdMember;
 use super::credentials::ClientCredentials;
-use super::members::{EtcdMember, EtcdState};
+use super::members::EtcdState;
 use super::proto::etcd::compare::{CompareResult, CompareTarget, TargetUnion};
 use super::proto::etcd::request_op::Request;
 use super::proto::etcd::{

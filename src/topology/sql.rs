@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::future::{join, join_all};
+use multigres_planner::logins::SEARCH_PATH;
 
 use super::proto::multigres::{
     ExecuteOptions, ExecuteQueryRequest, ExecuteQueryResponse, MultiPooler, PoolerType, Target,
@@ -10,7 +11,6 @@ use super::proto::multigres::{
 use super::registered::Registered;
 use super::rpc::BOUND;
 use super::{Error, poolers};
-use crate::logins::SEARCH_PATH;
 
 /// Names of the method in v0.1.0 and in later versions.
 const EXECUTE_QUERY: [&str; 2] = [

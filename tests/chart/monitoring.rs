@@ -6,7 +6,7 @@ use std::process::Command;
 
 use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_operator::build::{POD_MONITOR, pod_monitor};
-use multigres_operator::reason::Reason;
+use multigres_planner::Reason;
 use serde_json::{Value, json};
 use strum::IntoEnumIterator;
 

@@ -12,7 +12,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use k8s_openapi::api::rbac::v1::PolicyRule;
 use multigres_operator::install::{ManifestsArgs, manifests};
-use multigres_operator::reason::Reason;
+use multigres_planner::Reason;
 use serde_json::Value;
 use testbed::audit::{AuditEntry, AuditLog};
 use testbed::evidence::logs;

@@ -20,7 +20,9 @@ use multigres_operator::leadership::{LeaderTasks, lead};
 use multigres_operator::metrics::Metrics;
 use multigres_operator::observe::{ClusterIndex, Scope};
 use multigres_operator::server::Readiness;
-use multigres_operator::topology::{Access, BackupOrder, Error, Id, PoolerState, Role, Roles, Topology};
+use multigres_operator::topology::{
+    Access, BackupOrder, Error, PoolerId, PoolerState, Role, Roles, Topology,
+};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -49,7 +51,7 @@ impl Topology for Joined {
         names.sort();
         let member = |(i, pod): (usize, &String)| {
             let role = if i == 0 { Role::Primary } else { Role::Standby };
-            let id = Id { name: pod.clone(), cell: "a".to_owned(), ..Id::default() };
+            let id = PoolerId { name: pod.clone(), cell: "a".to_owned() };
             let member = PoolerState {
                 id,
                 role: Some(role),

@@ -2,9 +2,9 @@
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use multigres_crds::v1alpha1::ExternalTopoServer;
+use multigres_planner::etcd::{INITIAL_CLUSTER, INITIAL_CLUSTER_STATE};
 
 use super::*;
-use crate::etcd::{INITIAL_CLUSTER, INITIAL_CLUSTER_STATE};
 
 #[test]
 fn etcd_members_find_each_other_by_dns_name() {

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, condition};
+use multigres_planner::Reason;
 use tokio::time::Instant;
 
 use super::task_context;
 use super::tasks::TaskContext;
-use crate::backup::BACKED_UP;
 use crate::controllers::context::Context;
 use crate::events::EventReason;
-use crate::reason::Reason;
 use crate::status::Trouble;
+use crate::status::backups::BACKED_UP;
 use crate::topology::{Error, Roles};
 
 /// Longest time between a check and a backup or an expiry, and between checks that do not confirm the owner.

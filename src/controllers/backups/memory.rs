@@ -9,12 +9,12 @@ use kube::ResourceExt;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus};
+use multigres_planner::backup::limit::FullBackup;
+use multigres_planner::backup::{BackupWait, ROLLOUT_TIMEOUT, Rollout};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::mark::Mark;
-use crate::backup::limit::FullBackup;
-use crate::backup::{BackupWait, ROLLOUT_TIMEOUT, Rollout};
 use crate::controllers::stores::Waker;
 use crate::memory::{Gathered, Memories, PerObject};
 use crate::metrics::ShardGauges;

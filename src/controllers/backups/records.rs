@@ -9,18 +9,19 @@ use kube::runtime::reflector::ObjectRef;
 use kube::{Client, Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, ShardBackup, Truth};
+use multigres_planner::Reason;
+use multigres_planner::backup::BackupWait;
+use multigres_planner::backup::part::ShardId;
 use serde_json::json;
 
 use crate::api_error;
-use crate::backup::part::ShardId;
-use crate::backup::{BackupWait, record};
 use crate::client::timed_out;
 use crate::clock::Clock;
 use crate::controllers::context::{Context, Error, STATUS_MANAGER};
 use crate::controllers::controller::Controlled;
 use crate::controllers::statuses::printable;
 use crate::controllers::stores::Stores;
-use crate::reason::Reason;
+use crate::status::backups::record;
 
 /// Interval at which an unfinished MultigresBackup is reconciled, because the reason for its wait may have changed.
 const RECONCILE_INTERVAL: Duration = Duration::from_secs(30);

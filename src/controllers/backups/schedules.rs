@@ -13,13 +13,13 @@ use multigres_crds::v1alpha1::{
     BackupSchedule, MultiShard, MultigresBackup, MultigresBackupSpec, MultigresBackupStatus, ShardBackup,
 };
 use multigres_crds::{labels, names};
+use multigres_planner::backup::{due, next, obsolete};
 
 use super::records::{Records, in_words, is_about, key, of_database};
 use crate::api_error;
 use crate::apply::post_params;
-use crate::backup::record::{overtaken, serves_next_run};
-use crate::backup::{due, next, obsolete};
 use crate::controllers::context::Context;
+use crate::status::backups::record::{overtaken, serves_next_run};
 
 /// The valid schedules, parsed. Admission refuses invalid ones.
 pub fn schedules(shard: &MultiShard) -> Vec<(&BackupSchedule, Schedule)> {

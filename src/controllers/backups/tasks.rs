@@ -13,14 +13,14 @@ use kube::Resource;
 use kube::runtime::events::EventType;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::v1alpha1::{MultiShardSpec, MultigresBackup, ShardBackup, Truth};
+use multigres_planner::backup::is_overdue;
+use multigres_planner::backup::limit::{self, FullBackup};
+use multigres_planner::backup::part::{self, Attempt, ShardId};
 use tokio::time::{Instant, sleep};
 
 use super::leader;
 use super::memory::{Backups, PoolerTask};
 use super::records::{Records, in_words};
-use crate::backup::is_overdue;
-use crate::backup::limit::{self, FullBackup};
-use crate::backup::part::{self, Attempt, ShardId};
 use crate::election::Fence;
 use crate::events::{EventReason, Events};
 use crate::topology::{Access, BackupOrder, Error, Expiry, Id, Roles, StoredBackup, Topology};
@@ -350,7 +350,7 @@ mod tests {
     use multigres_crds::v1alpha1::{MultigresBackupSpec, MultigresBackupStatus};
 
     use super::*;
-    use crate::backup::GIVE_UP;
+    use multigres_planner::backup::GIVE_UP;
 
     fn order(pod: &str, from_primary: bool) -> Order {
         Order {

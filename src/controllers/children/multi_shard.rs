@@ -7,6 +7,7 @@ use std::time::Instant;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::*;
+use multigres_planner::Reason;
 
 use super::own_fields;
 use crate::apply::OwnerReference;
@@ -19,7 +20,6 @@ use crate::controllers::{
     backups, certificates, drill, failover, initialized, lead, logins, lost, renewal, restore, rollout,
     stranded, superuser, tenant, topology, volumes,
 };
-use crate::reason::Reason;
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite, Roles};
 

@@ -1,6 +1,7 @@
 //! The observed state of an etcd.
 
-use crate::etcd::{MemberPlan, Peer, PodState};
+use multigres_planner::etcd::{MemberPlan, Peer, PodState};
+
 use crate::topology::EtcdState;
 
 /// Observations of an etcd.

@@ -7,10 +7,10 @@ use kube::ResourceExt;
 use multigres_crds::kind::{ChildKind, StoredObject};
 use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec, MultigresCluster};
 use multigres_crds::{address, labels, names, resolve};
+use multigres_planner::Reason;
 
 use crate::controllers::context::Context;
 use crate::controllers::{rollout, topology};
-use crate::reason::Reason;
 use crate::status::Trouble;
 use crate::topology::Error;
 

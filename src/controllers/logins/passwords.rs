@@ -6,13 +6,13 @@
 use k8s_openapi::api::core::v1::Secret;
 use multigres_crds::defaults;
 use multigres_crds::v1alpha1::{DatabaseRole, MultiShard, SecretKeyReference};
+use multigres_planner::Reason;
+use multigres_planner::logins::MONITOR;
+use multigres_planner::password::StoredPassword;
 use multigres_webhooks::report::quote;
 
 use crate::controllers::context::Context;
-use crate::controllers::password::StoredPassword;
 use crate::controllers::secrets;
-use crate::logins::MONITOR;
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 /// Name of the Secret from which a shard takes the password of a role, unless that is its own connection Secret.

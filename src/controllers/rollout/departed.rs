@@ -37,7 +37,7 @@ pub async fn deregister_removed_poolers(
     let about = shard.object_ref(&());
     for (pod, member) in &roles.members {
         let Some(departure) = departure(pod, member, expected) else { continue };
-        match remove(shard, cx, &member.id, departure).await {
+        match remove(shard, cx, &(&member.id).into(), departure).await {
             Ok(()) => {
                 let (reason, note) = departure.event(pod);
                 cx.events.of_pod(&about, pod, reason, note).await;

@@ -2,11 +2,11 @@
 //! person can correct this.
 
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Reason;
 
 use super::instances::pods;
 use crate::controllers::context::Context;
 use crate::observe::FailedCheck;
-use crate::reason::Reason;
 use crate::status::Trouble;
 use crate::topology::Roles;
 

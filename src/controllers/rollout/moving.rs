@@ -6,12 +6,12 @@ use kube::Resource;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Reason;
 
 use super::{delete, pods};
 use crate::controllers::context::Context;
 use crate::events::EventReason;
 use crate::observe::{ObjectKey, Observed};
-use crate::reason::Reason;
 use crate::status::Trouble;
 
 /// The pods of a unit that still run in the cluster's own root.

@@ -7,17 +7,16 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Reason;
 
 use super::moving::move_instances;
-use crate::api_error;
-use crate::client;
 use crate::controllers::context::Context;
 use crate::controllers::plan::ChildPlan;
 use crate::controllers::topology;
 use crate::events::EventReason;
-use crate::reason::Reason;
 use crate::rollout::RolloutStep;
 use crate::status::Trouble;
+use crate::{api_error, client};
 
 /// Executes the planned step, if there is one.
 pub async fn execute_step(shard: &MultiShard, cx: &Context, plan: &ChildPlan) -> Result<(), Trouble> {
@@ -67,7 +66,7 @@ async fn remove_from_cohort(
     pod: &str,
 ) -> Result<bool, Trouble> {
     let Some(member) = plan.roles.as_ref().and_then(|roles| roles.members.get(pod)) else { return Ok(false) };
-    let removed = topology::remove_from_cohort(shard, cx, &member.id).await;
+    let removed = topology::remove_from_cohort(shard, cx, &(&member.id).into()).await;
     removed.map_err(|trouble| Trouble {
         message: format!("pod {pod} stays until it has left the cohort: {}", trouble.message),
         ..trouble

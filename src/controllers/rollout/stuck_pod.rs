@@ -3,11 +3,11 @@
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Reason;
 
 use super::instances::pods;
 use crate::controllers::context::Context;
 use crate::observe::{ObjectKey, PodPlacement};
-use crate::reason::Reason;
 
 /// Reason and message for the first pod of a shard that does not terminate, or that no node can run.
 pub fn stuck_pod(shard: &MultiShard, cx: &Context) -> Option<(Reason, String)> {

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use multigres_crds::resolve::Children;
 use multigres_crds::v1alpha1::*;
+use multigres_planner::Reason;
 use multigres_webhooks::report::quote;
 
 use super::{ChildState, ClusterView, etcd_available, gateway_available, orch_available};
-use crate::backup::BACKED_UP;
-use crate::reason::Reason;
+use crate::status::backups::BACKED_UP;
 use crate::status::conditions::{ConditionState, Trouble, paused, reconciling};
 
 /// The condition `Available`, which is true if everything in the spec serves. Components without pods are ignored.

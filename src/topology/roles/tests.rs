@@ -313,7 +313,7 @@ fn an_obsolete_record_does_not_hide_the_pod() {
     let mut left = silent("z", PoolerType::Drained);
     left.record.hostname = healthy()[0].record.hostname.clone();
     for poolers in [[healthy(), vec![left.clone()]].concat(), [vec![left], healthy()].concat()] {
-        assert_eq!(roles(&poolers, [], AtLeast2).members["pod-a"].id, id("a"));
+        assert_eq!(Id::from(&roles(&poolers, [], AtLeast2).members["pod-a"].id), id("a"));
     }
 }
 

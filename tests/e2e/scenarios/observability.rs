@@ -8,7 +8,7 @@ use kube::ResourceExt;
 use kube::api::ListParams;
 use multigres_crds::labels;
 use multigres_operator::build::ports::{ETCD_METRICS, EXPORTER_METRICS, METRICS, PGCTLD_METRICS};
-use multigres_operator::logins::MONITOR;
+use multigres_planner::logins::MONITOR;
 use testbed::{Image, Kubectl};
 use tokio::time::timeout;
 

@@ -7,7 +7,7 @@ use std::process::Stdio;
 
 use anyhow::{Context, ensure};
 use multigres_crds::v1alpha1::{DatabaseRole, DrillResult};
-use multigres_operator::logins::{protection, set_password};
+use multigres_planner::logins::{protection, set_password};
 use serde_json::json;
 use testbed::{Node, Plugin};
 use tokio::process::Command;

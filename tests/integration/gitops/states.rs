@@ -4,14 +4,14 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::resolve;
 use multigres_crds::v1alpha1::*;
-use multigres_operator::backup::part::ShardId;
-use multigres_operator::backup::record;
 use multigres_operator::observe::{ObjectKey, Workload};
-use multigres_operator::reason::Reason;
+use multigres_operator::status::backups::record;
 use multigres_operator::status::{
     Circumstances, ClusterView, ConditionState, Requirement, Survey, Trouble, child_conditions,
     cluster_status, conditions,
 };
+use multigres_planner::Reason;
+use multigres_planner::backup::part::ShardId;
 use serde_json::{Value, json};
 
 use crate::samples::SMALL;

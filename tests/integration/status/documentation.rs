@@ -4,7 +4,7 @@ use std::path::Path;
 use std::{env, fs};
 
 use multigres_operator::events::EventReason;
-use multigres_operator::reason::Reason;
+use multigres_planner::Reason;
 use strum::IntoEnumIterator;
 
 const INTRODUCTION: &str = "\

@@ -7,8 +7,8 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
-use multigres_operator::etcd::{Bootstrap, MemberAction, MemberStep, Peer, PodState, plan};
 use multigres_operator::topology::{Access, Client, EtcdState, MemberChange, Topology};
+use multigres_planner::etcd::{Bootstrap, MemberAction, MemberStep, Peer, PodState, plan};
 use tempfile::TempDir;
 use testbed::ProcessGroup;
 use testbed::binaries::ETCD;

@@ -8,10 +8,10 @@ use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::logins::SEARCH_PATH;
 
 use crate::cli::ctl::session::Session;
 use crate::cli::ctl::{kubectl, psql};
-use crate::logins::SEARCH_PATH;
 
 /// The address of each standby, and the bytes of the WAL that it has not applied yet.
 const QUERY: &str = "select pg_catalog.host(client_addr), \

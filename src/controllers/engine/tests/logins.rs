@@ -8,13 +8,13 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, DeleteParams};
 use multigres_crds::resolve;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, Truth};
+use multigres_planner::logins::{ROLES, is_verifier_of};
+use multigres_planner::password::StoredPassword;
 use serde_json::{Value, json};
 
 use super::super::*;
 use super::server::Server;
 use super::{dependencies, eventually, run_engine};
-use crate::controllers::password::StoredPassword;
-use crate::logins::{ROLES, is_verifier_of};
 use crate::topology::{Access, Error, PoolerState, Roles};
 
 const NAMESPACE: &str = "multigres";

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use async_trait::async_trait;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShard, MultiShardSpec, MultiShardStatus, Truth};
 use multigres_crds::{labels, resolve, revision};
+use multigres_planner::logins::is_verifier_of;
 use postgres_protocol::password::scram_sha_256;
 use serde_json::{Value, json};
 
@@ -17,8 +18,7 @@ use super::{cluster, dependencies, eventually, run_engine};
 use crate::apply::MANAGER;
 use crate::build::secrets;
 use crate::controllers::records::FINALIZER;
-use crate::logins::is_verifier_of;
-use crate::topology::{Absent, Access, Error, EtcdState, Id, PoolerState, Roles};
+use crate::topology::{Absent, Access, Error, EtcdState, PoolerId, PoolerState, Roles};
 
 /// Runs an engine until a condition holds.
 async fn run_until(server: &Server, topology: impl Topology, what: &str, holds: impl Fn() -> bool) {
@@ -193,7 +193,7 @@ impl Topology for Leaving {
     async fn roles(&self, access: &Access, _: &MultiShardSpec) -> Roles {
         let mut roles = Roles::default();
         if access.components.is_some() && !self.0.load(SeqCst) {
-            let id = Id { cell: "us-east-1".to_owned(), ..Id::default() };
+            let id = PoolerId { cell: "us-east-1".to_owned(), ..PoolerId::default() };
             roles.members.insert("instance".to_owned(), PoolerState { id, ..PoolerState::default() });
         }
         roles

@@ -6,10 +6,9 @@ use std::time::Duration;
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::schedule::Schedule;
 use multigres_crds::v1alpha1::{BackupStatus, DrillResult, DrillStatus};
+use multigres_planner::Reason;
+use multigres_planner::backup::{latest, limit};
 
-use super::due::latest;
-use super::limit;
-use crate::reason::Reason;
 use crate::status::ConditionState;
 
 /// Type of the condition about backups.

@@ -8,8 +8,7 @@ use multigres_crds::v1alpha1::ShardBackup;
 use proptest::prelude::*;
 
 use super::part::{self, Attempt, ShardId};
-use super::{BackupRequest, BackupSource, BackupStep, BackupView, GIVE_UP, Rollout, plan};
-use crate::topology::StoredBackup;
+use super::{BackupRequest, BackupSource, BackupStep, BackupView, GIVE_UP, Rollout, StoredBackup, plan};
 
 const PODS: usize = 3;
 /// Interval at which the operator plans, in seconds.

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Peer;
-use crate::topology::EtcdMember;
+use super::{EtcdMember, Peer};
 
 /// Environment variable, and key in the ConfigMap, with the initial members.
 pub const INITIAL_CLUSTER: &str = "ETCD_INITIAL_CLUSTER";

@@ -1,11 +1,10 @@
 use std::collections::BTreeMap;
 
+use PodState::{Down, Empty, Ready};
 use proptest::prelude::*;
 
-use super::super::{Bootstrap, INITIAL_CLUSTER, INITIAL_CLUSTER_STATE};
 use super::*;
-
-use PodState::{Down, Empty, Ready};
+use crate::etcd::{Bootstrap, INITIAL_CLUSTER, INITIAL_CLUSTER_STATE};
 
 fn peer(index: usize) -> Peer {
     Peer { name: format!("c-etcd-{index}"), url: format!("http://c-etcd-{index}:2380") }

@@ -4,11 +4,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use multigres_crds::v1alpha1::{MultigresBackup, MultigresBackupStatus, ShardBackup};
+use multigres_planner::Reason;
+use multigres_planner::backup::part::{ShardId, failed, has_ended};
+use multigres_planner::backup::{BackupWait, is_overdue};
 use multigres_webhooks::report::quote;
 
-use super::part::{ShardId, failed, has_ended};
-use super::plan::{BackupWait, is_overdue};
-use crate::reason::Reason;
 use crate::status::{ConditionState, conditions};
 
 /// The status of a MultigresBackup, computed from the parts of its shards. A finished MultigresBackup keeps its
@@ -138,7 +138,8 @@ mod tests {
     use multigres_crds::v1alpha1::BackupReclaimPolicy;
     use serde_json::json;
 
-    use super::super::part::{self, Attempt};
+    use multigres_planner::backup::part::{self, Attempt};
+
     use super::*;
     use crate::topology::StoredBackup;
 

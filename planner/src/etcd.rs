@@ -1,8 +1,5 @@
 //! Replacement of members of a managed etcd that lost their volumes.
 //!
-//! All functions here are pure. `src/controllers/etcd.rs` observes the pods and etcd, and executes the steps that
-//! [`plan()`] returns.
-//!
 //! A member that lost its data must not rejoin under its old identity: it would have forgotten its votes and the
 //! writes that it acknowledged, so the quorum could lose them. [`Bootstrap`] therefore keeps the member out until
 //! the old identity is removed and a new one without a vote is added. The new identity gets a vote once no pod
@@ -14,10 +11,32 @@ mod plan;
 pub use bootstrap::{Bootstrap, INITIAL_CLUSTER, INITIAL_CLUSTER_STATE};
 pub use plan::{MemberAction, MemberPlan, MemberStep, plan};
 
-use crate::topology::EtcdMember;
-
 /// Last message of an etcd that finds no data and is not in the member list.
 const FINDS_NO_DATA: &str = "couldn't find local name";
+
+/// An entry of etcd's member list.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct EtcdMember {
+    /// Id of the member. It changes if the member is removed and added again.
+    pub id: u64,
+    /// URLs by which the other members reach it.
+    pub peer_urls: Vec<String>,
+    /// True if it has started at least once with this id.
+    pub started: bool,
+    /// True if it has no vote.
+    pub learner: bool,
+}
+
+/// A change to etcd's member list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MemberChange {
+    /// Remove the member with this id. Its data can then no longer be used.
+    Remove(u64),
+    /// Add a member without a vote, at this peer URL.
+    AddLearner(String),
+    /// Give a member its vote. etcd refuses this until the member has caught up.
+    Promote(u64),
+}
 
 /// A pod that should be a member of etcd.
 #[derive(Clone, Debug, PartialEq, Eq)]

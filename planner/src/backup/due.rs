@@ -30,7 +30,7 @@ pub fn next(schedules: &[Schedule], now: Timestamp) -> Option<Timestamp> {
 }
 
 /// The latest run of a schedule from `from` to `to`, both inclusive.
-pub(super) fn latest(schedule: &Schedule, from: Timestamp, to: Timestamp) -> Option<Timestamp> {
+pub fn latest(schedule: &Schedule, from: Timestamp, to: Timestamp) -> Option<Timestamp> {
     // Search in growing windows before `to`, instead of stepping through a year of runs every minute.
     let windows = [1, 24, 24 * 32].map(Duration::from_hours);
     let begins =

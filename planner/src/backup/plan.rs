@@ -11,9 +11,10 @@ use std::time::Duration;
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::ShardBackup;
 
-use crate::reason::Reason;
-use crate::topology::LONGEST_BACKUP;
+use crate::Reason;
 
+/// Longest duration of a backup. Multigres v0.1.0 limits the backup itself to 30 minutes, and its verification to 10.
+pub const LONGEST_BACKUP: Duration = Duration::from_mins(45);
 /// Time for which a backup waits for a rollout. After that, the two alternate, because the rollout is slow or
 /// stuck.
 pub const ROLLOUT_TIMEOUT: Duration = Duration::from_mins(30);

@@ -1,7 +1,6 @@
 //! Plans the replacement of members.
 
-use super::{Peer, PodState, quorum};
-use crate::topology::{EtcdMember, MemberChange};
+use super::{EtcdMember, MemberChange, Peer, PodState, quorum};
 
 /// A single change. The next one is planned after its result was observed.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,12 +4,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use k8s_openapi::jiff::civil::DateTime;
 use k8s_openapi::jiff::tz::TimeZone;
-use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{BackupReclaimPolicy, MultigresBackup, ShardBackup};
 
-use crate::topology::StoredBackup;
+use super::StoredBackup;
 
 /// Format of the time at the beginning of a job id.
 const TIME: &str = "%Y%m%d-%H%M%S";
@@ -52,7 +51,8 @@ impl ShardId {
     /// The name by which poolers know the shard's backup for a MultigresBackup. It begins with a time, as in
     /// Multigres' own names, and is the same for each attempt.
     pub fn job(&self, record: &MultigresBackup) -> String {
-        let created = record.creation_timestamp().map(|created| created.0).unwrap_or_default();
+        let created =
+            record.metadata.creation_timestamp.as_ref().map(|created| created.0).unwrap_or_default();
         let job = names::backup_job(record.uid_str(), &self.table_group, &self.shard);
         let fate = if record.spec.reclaim_policy == BackupReclaimPolicy::Expire { EXPENDABLE } else { "" };
         format!("{}.000000_{job}{fate}", created.strftime(TIME))

@@ -10,11 +10,43 @@ use k8s_openapi::jiff::tz::TimeZone;
 use multigres_crds::v1alpha1::{BackupRetention, BackupType};
 
 use super::part::expendable;
-use crate::topology::{Expiry, StoredBackup};
 
 /// Number of failed full backups that are kept in addition to the good ones. It is less than the number of failed
 /// MultigresBackups that are kept, because a backup without its MultigresBackup counts as good.
 const FAILED: usize = 3;
+
+/// The backups to expire.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Expiry {
+    /// All except this many.
+    Beyond {
+        /// Number of full backups to keep, with everything that depends on them.
+        full: i32,
+        /// Number of differential backups to keep.
+        differential: i32,
+    },
+    /// This backup, and those that depend on it.
+    Backup(String),
+}
+
+/// A backup in a repository.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct StoredBackup {
+    /// pgBackRest's label.
+    pub id: String,
+    /// Job for which it was taken.
+    pub job: String,
+    /// True if it can be restored.
+    pub complete: bool,
+    /// Uncompressed size of the data.
+    pub size: u64,
+    /// WAL position at which it is consistent.
+    pub stop_lsn: String,
+    /// Service id of the pooler that took it.
+    pub pooler: String,
+    /// True if this pooler was the primary.
+    pub from_primary: bool,
+}
 
 /// Type of a backup, by its label.
 pub fn kind(id: &str) -> Option<BackupType> {

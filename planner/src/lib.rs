@@ -1,0 +1,12 @@
+//! Decides what happens to running databases. This crate has no client, no clock and no locks: each function gets
+//! what was observed, and returns what to do.
+
+pub mod backup;
+pub mod etcd;
+pub mod logins;
+pub mod password;
+pub mod roles;
+
+mod reason;
+
+pub use reason::Reason;

@@ -1,0 +1,119 @@
+//! The roles in a shard, as its poolers report them.
+
+use std::collections::BTreeMap;
+
+use multigres_crds::v1alpha1::Truth;
+
+/// The roles in a shard, as far as they were observed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Roles {
+    /// The pod of the primary.
+    pub primary: Option<String>,
+    /// The term of the primary.
+    pub term: Option<i64>,
+    /// The latest term for which a pooler has promised an orchestrator to wait. It is later than `term` while a new
+    /// primary is being elected, and after an election that failed.
+    pub promised: Option<i64>,
+    /// True if the primary serves writes and enough standbys acknowledge them. Without a known primary, false if
+    /// every pooler has answered and none can be the primary, and otherwise unknown.
+    pub serving_writes: Truth,
+    /// True if the shard has data. False only if no pooler was ever registered, so that nothing has run.
+    pub initialized: Truth,
+    /// The registered poolers, by pod.
+    pub members: BTreeMap<String, PoolerState>,
+    /// Topologies, cells and poolers that did not answer, sorted.
+    pub unseen: Vec<String>,
+}
+
+/// A pooler of a shard.
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PoolerState {
+    /// Id in the topology.
+    pub id: PoolerId,
+    /// The role. None if the pooler did not answer, or could not read the rule in its PostgreSQL.
+    pub role: Option<Role>,
+    /// True if it streams from the primary.
+    pub streaming: bool,
+    /// Position up to which a standby has replayed WAL. Empty if unknown.
+    pub replayed: String,
+    /// True if it is in the primary's cohort, so that its copies of commits count.
+    pub in_cohort: bool,
+    /// True if PostgreSQL refuses the password with which it was started.
+    pub locked_out: bool,
+    /// A fault that the orchestrators do not notice.
+    pub hidden_fault: Option<HiddenFault>,
+    /// True if it has data, but PostgreSQL does not run.
+    pub stopped: bool,
+    /// True if it has been part of the consensus with its current data: it has promised to ignore older terms,
+    /// knows no later term than that of the primary, and is neither being restored nor initialized.
+    pub has_taken_part: bool,
+    /// True if it has no primary to follow, because it has promised to follow only one with a later term, which
+    /// does not exist.
+    pub abandoned: bool,
+    /// True if its PostgreSQL may work although this is not known, because the pooler did not answer, or did not get an
+    /// answer from PostgreSQL in time.
+    pub unsure: bool,
+}
+
+/// The id of a pooler in the topology.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PoolerId {
+    /// Name of its cell.
+    pub cell: String,
+    /// Its `--service-id`.
+    pub name: String,
+}
+
+/// A fault for which the orchestrators replace no primary, because they consider it healthy (Multigres v0.1.0).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HiddenFault {
+    /// PostgreSQL opens no session because the data volume is full.
+    FullVolume,
+    /// PostgreSQL was promoted, but its pooler refuses queries. This remains if the promotion took longer than the
+    /// orchestrator waited for it.
+    UnfinishedPromotion,
+}
+
+/// Role of a pooler according to the newest rule that any pooler knows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// The instance that accepts writes.
+    Primary,
+    /// Any other instance, whatever its state.
+    Standby,
+}
+
+impl Roles {
+    /// True if a pooler is known, even if it does not answer.
+    pub fn has_poolers(&self) -> bool {
+        !(self.members.is_empty() && self.unseen.is_empty())
+    }
+
+    /// True if the pooler of a pod has joined: it is the primary, or a standby that streams and is in the primary's
+    /// cohort. A replaced pod must have joined before the next one is replaced.
+    pub fn has_joined(&self, pod: &str) -> bool {
+        self.members.get(pod).is_some_and(|member| {
+            member.role == Some(Role::Primary)
+                || (member.role.is_some() && member.streaming && member.in_cohort)
+        })
+    }
+
+    /// Number of poolers that have joined. None if this is unknown, because none of the answering poolers has
+    /// joined, and others do not answer.
+    pub fn joined(&self) -> Option<usize> {
+        let joined = self.members.keys().filter(|pod| self.has_joined(pod)).count();
+        (joined > 0 || self.unseen.is_empty()).then_some(joined)
+    }
+
+    /// The cell of the primary.
+    pub fn primary_cell(&self) -> Option<&str> {
+        let member = self.members.get(self.primary.as_ref()?)?;
+        Some(&member.id.cell)
+    }
+
+    /// The fault of the primary that the orchestrators do not notice.
+    pub fn hidden_fault(&self) -> Option<HiddenFault> {
+        self.members.get(self.primary.as_ref()?)?.hidden_fault
+    }
+}
