@@ -202,7 +202,7 @@ mod tests {
 
     /// Files that may use other locks: they guard a map that follows a watch, or nothing that outlives a call.
     const OTHERS: [&str; 5] = [
-        "src/controllers/failover.rs",
+        "src/controllers/shard/failover.rs",
         "src/memory.rs",
         "src/observe.rs",
         "src/observe/cluster_index.rs",

@@ -1,5 +1,18 @@
 //! The trait that all kinds of children implement.
 
+pub mod certificates;
+pub mod finalizer;
+pub mod objects;
+pub mod roots;
+pub mod secrets;
+pub mod startup_secrets;
+pub mod tenant;
+pub mod topology;
+pub mod volumes;
+pub mod wanted;
+
+mod reconcile;
+
 use std::fmt::Debug;
 use std::future::ready;
 use std::time::Duration;
@@ -13,9 +26,9 @@ use multigres_planner::Reason;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use self::tenant::InCluster;
+use self::wanted::ChildPlan;
 use super::context::Context;
-use super::plan::ChildPlan;
-use super::tenant::InCluster;
 use crate::apply::OwnerReference;
 use crate::build::{Build, Manifest};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};

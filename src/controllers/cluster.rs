@@ -1,5 +1,14 @@
 //! Reconciles a cluster: applies, releases or deletes its children, and summarizes their status.
 
+pub mod lead;
+
+mod bring_up;
+mod cell_etcd;
+mod internal_tls;
+mod kept_parts;
+mod shared_gateways;
+mod stalled;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,12 +23,12 @@ use multigres_crds::{children_by, labels};
 use multigres_planner::Reason;
 use multigres_webhooks::knowledge::footprint::{Conflict, Neighbor};
 
+use super::child::objects::apply;
+use super::child::{finalizer, topology};
 use super::context::{Context, Error};
-use super::controller::Controlled;
-use super::intervals::{POLL_INTERVAL, cache_poll};
-use super::objects::apply;
-use super::stores::{StoredKind, Stores, find};
-use super::{bring_up, etcd, internal_tls, kept_parts, lead, records, shared_gateways, stalled, topology};
+use super::runtime::controller::Controlled;
+use super::runtime::intervals::{POLL_INTERVAL, cache_poll};
+use super::runtime::stores::{StoredKind, Stores, find};
 use crate::build::{self, Manifest, POD_MONITOR};
 use crate::events::EventReason;
 use crate::observe::{ClusterIndex, ObjectKey, Observed};
@@ -166,7 +175,7 @@ async fn release_or_delete(
     let is_managed =
         resolve::section_is_managed(&cluster.spec, etcd_of.map_or(kind, |_| ChildKind::MultiCell));
     if let Some(cell) = etcd_of.filter(|_| is_managed) {
-        etcd::removal::prepare(cluster, cx, cell).await?;
+        cell_etcd::prepare(cluster, cx, cell).await?;
     }
     if is_managed && kind == ChildKind::MultiCell && has_registered_instances(cx, key) {
         return Ok(());
@@ -190,7 +199,7 @@ async fn release_or_delete(
 /// The cell is deleted soon after its last instance, because a cluster with an external topology is polled.
 fn has_registered_instances(cx: &Context, cell: &ObjectKey) -> bool {
     let cell = cx.stores.cells.get(&ObjectRef::new(&cell.name).within(&cell.namespace));
-    let Some(cell) = cell.filter(|cell| records::has_finalizer(&**cell)) else { return false };
+    let Some(cell) = cell.filter(|cell| finalizer::has_finalizer(&**cell)) else { return false };
     let is_in_root = |object: &Observed| match &cell.spec.unit {
         Some(unit) => {
             let place = [

@@ -13,21 +13,21 @@ use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 use tokio_util::task::TaskTracker;
 
-use super::backups::memory::Backups;
-use super::failover::memory::Failovers;
-use super::failures::Failures;
-use super::intervals::{RESYNC_INTERVAL, retry};
-use super::lost::memory::LostInstances;
+use super::child::startup_secrets::memory::ReadSecrets;
 use super::memories::{
     BringUps, Certificates, CredentialSecrets, Drills, EndedPods, InitializedShards, Logins,
     PendingDeletions, ReportedReasons, UserSecrets,
 };
-use super::password::Passwords;
-use super::proven_roles::ProvenRoles;
-use super::renewal::memory::ReadSecrets;
-use super::statuses::{Statuses, printable};
-use super::stores::Stores;
-use super::stranded::memory::StrandedStandbys;
+use super::runtime::failures::Failures;
+use super::runtime::intervals::{RESYNC_INTERVAL, retry};
+use super::runtime::statuses::{Statuses, printable};
+use super::runtime::stores::Stores;
+use super::shard::backups::memory::Backups;
+use super::shard::failover::memory::Failovers;
+use super::shard::lost::memory::LostInstances;
+use super::shard::proven_roles::ProvenRoles;
+use super::shard::stranded::memory::StrandedStandbys;
+use super::shard::superuser::memory::Passwords;
 use crate::api_error;
 use crate::apply::{Applier, ApplyError, Outcome, OwnerReference};
 use crate::build::Environment;

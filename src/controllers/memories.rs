@@ -9,7 +9,7 @@ use multigres_crds::v1alpha1::{DrillStatus, MultiShard};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::intervals::FAST_POLL_INTERVAL;
+use super::runtime::intervals::FAST_POLL_INTERVAL;
 use crate::memory::{Memories, PerObject};
 use crate::observe::{Change, Observed, content};
 use crate::status::Trouble;

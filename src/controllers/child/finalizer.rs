@@ -1,0 +1,154 @@
+//! Removes the record of a child from an external topology before the child is deleted.
+//!
+//! A topology server that the operator manages is deleted with the cluster, or kept together with the data that it
+//! describes. An external one may serve other clusters too. So a child with a record in an external topology gets a
+//! finalizer, which keeps it until the record is removed, but only for a limited time.
+
+use std::time::Duration;
+
+use kube::ResourceExt;
+use kube::api::Patch;
+use multigres_crds::address::is_managed_etcd;
+use multigres_crds::kind::StoredObject;
+use multigres_planner::Reason;
+use serde_json::json;
+
+use super::{Child, roots, topology};
+use crate::api_error;
+use crate::apply::patch_params;
+use crate::controllers::context::Context;
+use crate::events::EventReason;
+use crate::status::Trouble;
+
+/// Keeps a child until its record is removed.
+pub const FINALIZER: &str = "multigres.com/topology";
+
+/// Longest time for which an unreachable topology delays a deletion.
+const RECORD_TIMEOUT: Duration = Duration::from_mins(1);
+/// Interval of the attempts to remove the record and the finalizer.
+pub const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Adds the finalizer to a child that has a record in an external topology.
+pub async fn add_finalizer<K: Child>(child: &K, cx: &Context) -> Result<(), Trouble> {
+    let namespace = child.namespace_str();
+    let external = child
+        .topology_record()
+        .is_some_and(|record| !is_managed_etcd(&record.global.address, record.cluster, namespace));
+    if !external || has_finalizer(child) {
+        return Ok(());
+    }
+    let finalizers = child.finalizers().iter().map(String::as_str).chain([FINALIZER]).collect();
+    set_finalizers(child, cx, finalizers).await.map_err(|error| {
+        Trouble::passing(
+            Reason::ApiServerUnreachable,
+            format!("finalizer of {}: {}", child.name_any(), api_error::message(&error)),
+        )
+    })
+}
+
+/// Progress of the finalization.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Finalization {
+    /// The finalizer is removed.
+    Done,
+    /// The API server refused to remove the finalizer. Try again.
+    Again,
+    /// The record is not removed yet. Try again.
+    Waits(Trouble),
+}
+
+/// Removes the record of a child that is being deleted, if possible, and then the finalizer.
+pub async fn finalize<K: Child>(child: &K, cx: &Context) -> Finalization {
+    if !has_finalizer(child) {
+        return Finalization::Done;
+    }
+    let uid = child.uid_str();
+    let is_first = cx.pending_deletions.is_first(uid);
+    let waited = cx.pending_deletions.waited(uid);
+    if let Err(trouble) = remove_record(child, cx).await {
+        if waited <= RECORD_TIMEOUT {
+            let trouble = explain_wait(child, &trouble);
+            if is_first {
+                let about = child.object_ref(&());
+                cx.events.warning(&about, EventReason::DeletionWaits, trouble.message.clone()).await;
+            }
+            return Finalization::Waits(trouble);
+        }
+        let note = format!("The record in the topology was not removed: {}", trouble.message);
+        cx.events.warning(&child.object_ref(&()), EventReason::TopologyRecordLeft, note).await;
+    }
+    let finalizers =
+        child.finalizers().iter().map(String::as_str).filter(|name| *name != FINALIZER).collect();
+    match set_finalizers(child, cx, finalizers).await {
+        Ok(()) => Finalization::Done,
+        Err(kube::Error::Api(status)) if status.code == 404 => Finalization::Done,
+        Err(error) => {
+            let error = api_error::message(&error);
+            tracing::warn!(child = child.name_any(), %error, "the finalizer could not be removed; trying again");
+            Finalization::Again
+        }
+    }
+}
+
+/// Explains why the deletion waits, and names the command that ends the wait.
+fn explain_wait<K: Child>(child: &K, trouble: &Trouble) -> Trouble {
+    let (name, namespace) = (child.name_any(), child.namespace_str());
+    let message = format!(
+        "The deletion waits, for at most a minute, until the record in the topology is removed: {}. To delete the object at \
+         once and leave the record behind, run: {}",
+        trouble.message.trim_end_matches('.'),
+        removal_command(&K::kind(&()).to_lowercase(), namespace, &name)
+    );
+    Trouble::passing(trouble.reason, message)
+}
+
+/// The command that removes all finalizers of a child. `docs/deletion.md` documents it too.
+fn removal_command(kind: &str, namespace: &str, name: &str) -> String {
+    format!(
+        r#"kubectl -n {namespace} patch {kind} {name} --type=merge -p '{{"metadata":{{"finalizers":null}}}}'"#
+    )
+}
+
+async fn remove_record<K: Child>(child: &K, cx: &Context) -> Result<(), Trouble> {
+    let Some(record) = child.topology_record() else { return Ok(()) };
+    let global = topology::access(cx, child, record.global).await?;
+    topology::written(child.remove_record(cx, &global).await)?;
+    roots::release(child, cx).await
+}
+
+/// True if the record of a child is removed from an external topology before the child is deleted.
+pub fn has_finalizer<K: Child>(child: &K) -> bool {
+    child.finalizers().iter().any(|finalizer| finalizer == FINALIZER)
+}
+
+async fn set_finalizers<K: Child>(child: &K, cx: &Context, finalizers: Vec<&str>) -> kube::Result<()> {
+    let api = cx.api::<K>(child.namespace_str());
+    // Write the whole list, and only if it has not changed since it was read.
+    let patch =
+        json!({ "metadata": { "resourceVersion": child.resource_version(), "finalizers": finalizers } });
+    api.patch(&child.name_any(), &patch_params(), &Patch::Merge(patch)).await.map(|_| ())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_blocked_deletion_explains_how_to_remove_the_finalizer() {
+        let topology = json!({"address": "etcd:2379", "rootPath": "/r"});
+        let cell: multigres_crds::v1alpha1::MultiCell = serde_json::from_value(json!({
+            "metadata": {"name": "c-a", "namespace": "ns"},
+            "spec": {"cluster": "c", "cell": "a", "globalTopology": topology, "topology": topology,
+                     "multiGateway": {"image": "i", "replicas": 1}},
+        }))
+        .unwrap();
+        let message = "etcd:2379 does not answer.".to_owned();
+        let trouble = Trouble::lasting(Reason::TopologyUnreachable, message);
+        let Trouble { reason, message, lasting } = explain_wait(&cell, &trouble);
+        assert_eq!((reason, lasting), (Reason::TopologyUnreachable, false));
+        let command =
+            r#"kubectl -n ns patch multicell c-a --type=merge -p '{"metadata":{"finalizers":null}}'"#;
+        assert!(message.contains("etcd:2379 does not answer. To delete the object at once"), "{message}");
+        assert!(message.ends_with(command), "{message}");
+    }
+}

@@ -1,0 +1,201 @@
+//! Tells the client of the topology for which cluster it acts, and where the pods of that cluster are.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use k8s_openapi::api::core::v1::{Namespace, Pod};
+use kube::api::{Api, ListParams};
+use kube::runtime::reflector::Store;
+use kube::{Client, Resource, ResourceExt};
+use multigres_crds::kind::StoredObject;
+use multigres_crds::labels::{self, Component};
+use multigres_crds::v1alpha1::*;
+use multigres_planner::Reason;
+
+use crate::api_error;
+use crate::controllers::context::Context;
+use crate::observe::{ObjectKey, Objects};
+use crate::status::Trouble;
+use crate::topology::{Error, Pods, Tenant};
+
+/// The namespace whose uid identifies a Kubernetes cluster. It cannot be deleted.
+pub const IDENTITY: &str = "kube-system";
+
+/// A cluster, or a child of one.
+pub trait InCluster: Resource {
+    /// Name of the cluster.
+    fn cluster_name(&self) -> &str;
+
+    /// True for a child that no cluster controls.
+    fn is_standalone(&self) -> bool {
+        let mut owners = self.meta().owner_references.iter().flatten();
+        !owners.any(|owner| owner.controller == Some(true) && owner.kind == "MultigresCluster")
+    }
+
+    /// The roots in which its pods work, beginning with the global one, without those that are below another.
+    fn roots(&self) -> Vec<TopologyReference> {
+        Vec::new()
+    }
+}
+
+impl InCluster for MultigresCluster {
+    fn cluster_name(&self) -> &str {
+        self.metadata.name.as_deref().unwrap_or_default()
+    }
+
+    fn is_standalone(&self) -> bool {
+        false
+    }
+}
+
+macro_rules! in_cluster {
+    ($($child:ty: |$spec:pat_param| $roots:expr;)+) => {
+        $(impl InCluster for $child {
+            fn cluster_name(&self) -> &str {
+                &self.spec.cluster
+            }
+
+            fn roots(&self) -> Vec<TopologyReference> {
+                let $spec = &self.spec;
+                $roots
+            }
+        })+
+    };
+}
+
+in_cluster! {
+    TopoServer: |_| Vec::new();
+    MultiAdmin: |spec| vec![spec.global_topology.clone()];
+    MultiOrch: |spec| vec![top(&spec.global_topology, spec.unit.is_some())];
+    MultiShard: |spec| vec![top(&spec.global_topology, spec.unit)];
+    MultiCell: |spec| roots_of_cell(spec);
+}
+
+/// The root of the cluster, whose mark covers those of its units.
+fn top(topology: &TopologyReference, is_unit: bool) -> TopologyReference {
+    let root = &topology.root_path;
+    let above = root.rsplit_once('/').filter(|(_, last)| is_unit && last.starts_with("_u"));
+    let root_path = above.map_or(root.as_str(), |(above, _)| above).to_owned();
+    TopologyReference { root_path, ..topology.clone() }
+}
+
+fn roots_of_cell(cell: &MultiCellSpec) -> Vec<TopologyReference> {
+    let [global, own] = [&cell.global_topology, &cell.topology].map(|root| top(root, cell.unit.is_some()));
+    let is_below =
+        own.address == global.address && own.root_path.starts_with(&format!("{}/", global.root_path));
+    if is_below { vec![global] } else { vec![global, own] }
+}
+
+/// The tenant to which an object belongs.
+pub async fn of(cx: &Context, object: &impl InCluster) -> Result<Tenant, Trouble> {
+    let (namespace, cluster) = (object.namespace_str().to_owned(), object.cluster_name().to_owned());
+    let is_standalone = object.is_standalone();
+    let pods = NamespacePods {
+        namespace: namespace.clone(),
+        cluster: cluster.clone(),
+        is_standalone,
+        objects: cx.objects.clone(),
+        orchs: cx.stores.orch.store.clone(),
+        client: cx.client.clone(),
+    };
+    let kubernetes = if cx.topology.is_absent() {
+        String::new()
+    } else {
+        cx.kubernetes.get_or_try_init(|| identity(&cx.client)).await?.clone()
+    };
+    Ok(Tenant { namespace, cluster, is_standalone, kubernetes, pods: Arc::new(pods) })
+}
+
+/// The identity of the Kubernetes cluster. Empty if the permissions are those of an earlier installation.
+async fn identity(client: &Client) -> Result<String, Trouble> {
+    match Api::<Namespace>::all(client.clone()).get(IDENTITY).await {
+        Ok(namespace) => Ok(namespace.uid().unwrap_or_default()),
+        Err(kube::Error::Api(status)) if status.code == 403 => {
+            tracing::warn!(
+                "may not get namespace {IDENTITY}, so marks do not tell Kubernetes clusters apart; apply the \
+                 permissions of this version, and restart the operator"
+            );
+            Ok(String::new())
+        }
+        Err(error) => {
+            let message = format!("namespace {IDENTITY}: {}", api_error::message(&error));
+            Err(Trouble::passing(Reason::ApiServerUnreachable, message))
+        }
+    }
+}
+
+struct NamespacePods {
+    namespace: String,
+    cluster: String,
+    is_standalone: bool,
+    objects: Arc<Objects>,
+    orchs: Store<MultiOrch>,
+    client: Client,
+}
+
+impl NamespacePods {
+    /// Selects the orchestrators of the cluster. Standalone children work together whatever cluster they name.
+    fn selector(&self, cell: &str) -> String {
+        let orchs = self.orchs.state();
+        let others = orchs.iter().filter(|orch| {
+            orch.namespace_str() == self.namespace && (self.is_standalone || orch.is_standalone())
+        });
+        let clusters: Vec<&str> =
+            others.map(|orch| orch.cluster_name()).chain([self.cluster.as_str()]).collect();
+        let components = [Component::MultiOrch, Component::UnitOrch].map(Component::as_str);
+        let (cluster, component) = (labels::CLUSTER, labels::COMPONENT);
+        let (clusters, components) = (clusters.join(","), components.join(","));
+        format!("{cluster} in ({clusters}),{component} in ({components}),{}={cell}", labels::CELL)
+    }
+}
+
+#[async_trait]
+impl Pods for NamespacePods {
+    fn instance(&self, name: &str) -> Option<(String, Option<IpAddr>)> {
+        let pod = self.objects.get(&ObjectKey::new("Pod", &self.namespace, name))?;
+        Some((pod.labels.get(labels::CLUSTER)?.to_string(), pod.instance?.ip))
+    }
+
+    /// These pods are not cached, because they are needed only in a failover.
+    async fn orchestrators(&self, cell: &str) -> Result<Vec<IpAddr>, Error> {
+        let api: Api<Pod> = Api::namespaced(self.client.clone(), &self.namespace);
+        let pods = api.list(&ListParams::default().labels(&self.selector(cell))).await.map_err(|error| {
+            Error::Unreachable {
+                address: "the API server".to_owned(),
+                why: api_error::message(&error),
+                sent: false,
+            }
+        })?;
+        // A pod that has ended keeps an address that another one may have now.
+        let running = pods.into_iter().filter_map(|pod| pod.status);
+        let running = running.filter(|status| status.phase.as_deref() == Some("Running"));
+        Ok(running.filter_map(|status| status.pod_ip?.parse().ok()).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use multigres_crds::resolve;
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn the_roots_of_a_cluster_cover_those_of_its_units() {
+        let mut cluster: Value =
+            serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
+        cluster["spec"]["databases"]["defaultDatabase"] = "another".into();
+        cluster["spec"]["cells"]["templates"][0]["spec"]["topoServer"] =
+            json!({"external": {"address": "east:2379", "rootPath": "/east"}});
+        let children = resolve::children(&serde_json::from_value(cluster).unwrap());
+        assert!(children.shards.iter().all(|shard| shard.spec.unit));
+        let roots = children.cells.iter().flat_map(InCluster::roots);
+        let roots = roots.chain(children.shards.iter().flat_map(InCluster::roots));
+        let roots = roots.chain(children.all::<MultiOrch>().flat_map(InCluster::roots));
+        let roots: BTreeSet<String> = roots.map(|root| root.root_path).collect();
+        assert_eq!(roots, ["/east", "/multigres/global"].map(str::to_owned).into());
+    }
+}

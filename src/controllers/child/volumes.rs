@@ -1,0 +1,358 @@
+//! Grows volumes. Kubernetes does not allow changes of a StatefulSet's claim templates. So each claim is grown, and
+//! the StatefulSet is recreated with the new templates while its pods keep running. The claim of a backup volume is
+//! simply grown. Only bound claims can grow, so the others follow once they are bound.
+
+mod detach;
+
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity as Amount;
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt;
+use kube::api::{Api, DeleteParams, ListParams, Patch, Preconditions, PropagationPolicy};
+use multigres_crds::kind::StoredObject;
+use multigres_crds::labels::{self, Labels};
+use multigres_crds::quantity::Quantity;
+use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Reason;
+use serde_json::json;
+
+use crate::api_error;
+use crate::apply::patch_params;
+use crate::build::{DATA, Manifest};
+use crate::controllers::context::Context;
+use crate::observe::{ObjectKey, Observed};
+use crate::status::Trouble;
+
+/// Applies changes to volumes that Kubernetes allows. Returns false if there are none.
+pub async fn grow(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
+    match manifest.resource.kind.as_str() {
+        "StatefulSet" => grow_set(cx, manifest).await,
+        "PersistentVolumeClaim" => grow_claim(cx, manifest).await,
+        _ => Ok(false),
+    }
+}
+
+/// Grows a claim that does not belong to a StatefulSet.
+async fn grow_claim(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
+    let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), &manifest.namespace);
+    let live = claims.get_opt(&manifest.name).await.map_err(|error| unreachable(manifest, &error))?;
+    let wanted = manifest.claim().and_then(|wanted| requested(&wanted));
+    let Some((live, wanted)) = live.zip(wanted) else { return Ok(false) };
+    if !is_smaller(&live, &wanted) {
+        return Ok(false);
+    }
+    request(&claims, &live, &wanted).await?;
+    Ok(true)
+}
+
+/// Grows the claims that are smaller than the templates of their StatefulSet: retained ones, and those that were not
+/// bound when the templates grew.
+pub async fn catch_up(cx: &Context, manifest: &Manifest) -> Result<(), Trouble> {
+    let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), &manifest.namespace);
+    let cluster = manifest.label(labels::CLUSTER).unwrap_or_default();
+    for template in manifest.claim_templates() {
+        let (Some(wanted), prefix) = (requested(&template), prefix(manifest, &template)) else { continue };
+        let is_behind = |key: &ObjectKey, object: &Observed| {
+            is_of(&key.name, &prefix)
+                && !object.deleting
+                && capacity(object).is_some_and(|is| is.value() < wanted.value())
+        };
+        for (key, _) in cx.objects.of_cluster(&manifest.namespace, cluster, is_behind) {
+            let live = claims.get_opt(&key.name).await.map_err(|error| unreachable(manifest, &error))?;
+            if let Some(live) = live.filter(|live| is_smaller(live, &wanted)) {
+                request(&claims, &live, &wanted).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Size of the volume of a cached claim. None if it is not bound.
+fn capacity(claim: &Observed) -> Option<&Quantity> {
+    claim.claim.as_ref()?.capacity.as_ref()
+}
+
+/// Grows the claims of a StatefulSet whose templates have changed, and then deletes the StatefulSet without its pods,
+/// so that it is recreated. Existing claims keep their class, their access modes and a larger size, like retained ones.
+async fn grow_set(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
+    let sets: Api<StatefulSet> = Api::namespaced(cx.client.clone(), &manifest.namespace);
+    let Some(live) = sets.get_opt(&manifest.name).await.map_err(|error| unreachable(manifest, &error))?
+    else {
+        return Ok(false);
+    };
+    let changed = changed_templates(manifest, &live);
+    if changed.is_empty() {
+        return Ok(false);
+    }
+    let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), &manifest.namespace);
+    let selector = selector(manifest);
+    let found = claims.list(&ListParams::default().labels(&selector)).await;
+    let found = found.map_err(|error| unreachable(manifest, &error))?;
+    for template in &changed {
+        let (Some(wanted), prefix) = (requested(template), prefix(manifest, template)) else { continue };
+        for claim in
+            found.iter().filter(|claim| is_of(&claim.name_any(), &prefix) && is_smaller(claim, &wanted))
+        {
+            request(&claims, claim, &wanted).await?;
+        }
+    }
+    let waits = |message: String| Trouble::passing(Reason::AwaitingVolumeGrowth, message);
+    let detached = detach::detach(&sets, &claims, &selector, &live).await;
+    if !detached.map_err(|error| unreachable(manifest, &error))? {
+        return Err(waits(format!("StatefulSet {} still owns its volume claims", manifest.name)));
+    }
+    // Orphan the pods: the new StatefulSet adopts them.
+    let preconditions = Preconditions { uid: live.metadata.uid, resource_version: None };
+    let params = DeleteParams {
+        preconditions: Some(preconditions),
+        propagation_policy: Some(PropagationPolicy::Orphan),
+        ..DeleteParams::default()
+    };
+    match sets.delete(&manifest.name, &params).await {
+        Ok(_) => {
+            Err(waits(format!("StatefulSet {} is being recreated with new claim templates", manifest.name)))
+        }
+        Err(kube::Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(true),
+        Err(error) => Err(unreachable(manifest, &error)),
+    }
+}
+
+/// Reason and message while a volume of the shard has not reached its size.
+pub fn growing(shard: &MultiShard, cx: &Context) -> Option<(Reason, String)> {
+    of_shard(shard, cx).iter().find_map(|(key, claim)| {
+        let template = match claim.labels.get(labels::POOL) {
+            Some(pool) => {
+                &shard.spec.pools.iter().find(|other| other.name == *pool)?.data_volume_claim_template
+            }
+            None => &shard.spec.backup.filesystem.as_ref()?.volume_claim_template,
+        };
+        let wanted = template.resources.requests.storage.as_ref()?;
+        let capacity = capacity(claim)?;
+        (capacity.value() < wanted.value()).then(|| {
+            (Reason::AwaitingVolumeGrowth, format!("volume {} has {} of {}", key.name, capacity.0, wanted.0))
+        })
+    })
+}
+
+/// True if all volumes of a shard were created after it, so they cannot have data of an earlier one. False if
+/// backups are in a bucket, whose content is unknown.
+pub fn are_new(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> bool {
+    let created = shard.creation_timestamp().map(|time| time.0);
+    shard.spec.backup.filesystem.is_some()
+        && created.is_some_and(|time| are_all_since(time, &expected_claims(manifests), &of_shard(shard, cx)))
+}
+
+/// True if all expected claims are cached, and all cached ones were created after this time. A claim that is not
+/// cached may exist without its labels.
+fn are_all_since(time: Timestamp, expected: &[String], seen: &[(ObjectKey, Observed)]) -> bool {
+    let created = |claim: &Observed| claim.claim.as_ref()?.created;
+    expected.iter().all(|name| seen.iter().any(|(key, _)| key.name == *name))
+        && seen.iter().all(|(_, claim)| created(claim).is_some_and(|created| created >= time))
+}
+
+/// Names of the claims that are created for these manifests.
+fn expected_claims(manifests: &[Manifest]) -> Vec<String> {
+    let mut names = Vec::new();
+    for manifest in manifests {
+        match manifest.resource.kind.as_str() {
+            "PersistentVolumeClaim" => names.push(manifest.name.clone()),
+            "StatefulSet" => {
+                let pods = manifest.replicas().unwrap_or_default();
+                let prefixes =
+                    manifest.claim_templates().into_iter().map(|template| prefix(manifest, &template));
+                names.extend(prefixes.flat_map(|prefix| (0..pods).map(move |pod| format!("{prefix}{pod}"))));
+            }
+            _ => {}
+        }
+    }
+    names
+}
+
+/// The claim of the data volume of a pod of a shard.
+pub fn data_claim(shard: &MultiShard, cx: &Context, pod: &str) -> Option<(ObjectKey, Observed)> {
+    let name = format!("{DATA}-{pod}");
+    of_shard(shard, cx).into_iter().find(|(key, _)| key.name == *name)
+}
+
+/// True if these manifests could have created the claim, with any ordinal. There may have been more pods than now.
+pub fn is_made_by(manifests: &[Manifest], claim: &str) -> bool {
+    manifests.iter().any(|manifest| match manifest.resource.kind.as_str() {
+        "PersistentVolumeClaim" => manifest.name == claim,
+        "StatefulSet" => {
+            manifest.claim_templates().iter().any(|template| is_of(claim, &prefix(manifest, template)))
+        }
+        _ => false,
+    })
+}
+
+/// The claims with the labels of a shard.
+fn of_shard(shard: &MultiShard, cx: &Context) -> Vec<(ObjectKey, Observed)> {
+    let labels = Labels::of_shard(&shard.spec.names()).selector();
+    let namespace = shard.namespace_str();
+    cx.objects.labeled(namespace, "PersistentVolumeClaim", &labels)
+}
+
+/// The claim templates of a manifest that differ from those of its StatefulSet in size, class or access modes.
+fn changed_templates(manifest: &Manifest, live: &StatefulSet) -> Vec<PersistentVolumeClaim> {
+    let current =
+        live.spec.as_ref().and_then(|spec| spec.volume_claim_templates.as_deref()).unwrap_or_default();
+    let settings =
+        |claim: &PersistentVolumeClaim| (requested(claim).map(|size| size.value()), fixed_settings(claim));
+    let mut templates = manifest.claim_templates();
+    templates.retain(|wanted| {
+        let existing = current.iter().find(|existing| existing.name_any() == wanted.name_any());
+        existing.is_some_and(|existing| settings(existing) != settings(wanted))
+    });
+    templates
+}
+
+/// Prefix of the names of the claims that a StatefulSet creates from a template.
+fn prefix(set: &Manifest, template: &PersistentVolumeClaim) -> String {
+    format!("{}-{}-", template.name_any(), set.name)
+}
+
+/// Immutable settings of a claim: its class and access modes.
+fn fixed_settings(claim: &PersistentVolumeClaim) -> (Option<String>, Vec<String>) {
+    let spec = claim.spec.as_ref();
+    let mut modes = spec.and_then(|spec| spec.access_modes.clone()).unwrap_or_default();
+    modes.sort_unstable();
+    (spec.and_then(|spec| spec.storage_class_name.clone()), modes)
+}
+
+/// True if a claim requests less than this size.
+fn is_smaller(claim: &PersistentVolumeClaim, storage: &Quantity) -> bool {
+    requested(claim).is_none_or(|is| is.value() < storage.value())
+}
+
+/// Requests a size for a claim, if it is bound. Waiting for a claim that is not bound could block the replacement of the
+/// pod for which it waits.
+async fn request(
+    claims: &Api<PersistentVolumeClaim>,
+    claim: &PersistentVolumeClaim,
+    storage: &Quantity,
+) -> Result<(), Trouble> {
+    if claim.status.as_ref().and_then(|status| status.phase.as_deref()) != Some("Bound") {
+        return Ok(());
+    }
+    let name = claim.name_any();
+    let patch = json!({ "spec": { "resources": { "requests": { "storage": storage } } } });
+    match claims.patch(&name, &patch_params(), &Patch::Merge(patch)).await {
+        Ok(_) => Ok(()),
+        Err(kube::Error::Api(status)) if [403, 422].contains(&status.code) => Err(Trouble::lasting(
+            Reason::VolumeNotExpandable,
+            format!("volume {name} cannot grow to {}: {}", storage.0, status.message),
+        )),
+        Err(error) => Err(Trouble::passing(
+            Reason::ApiServerUnreachable,
+            format!("volume {name}: {}", api_error::message(&error)),
+        )),
+    }
+}
+
+/// The size that a claim requests.
+fn requested(claim: &PersistentVolumeClaim) -> Option<Quantity> {
+    let Amount(storage) = claim.spec.as_ref()?.resources.as_ref()?.requests.as_ref()?.get("storage")?;
+    Some(Quantity::from(storage.as_str()))
+}
+
+/// True if a claim's name consists of the prefix and an ordinal.
+fn is_of(claim: &str, prefix: &str) -> bool {
+    claim.strip_prefix(prefix).is_some_and(|ordinal| ordinal.parse::<u32>().is_ok())
+}
+
+fn selector(manifest: &Manifest) -> String {
+    let equal = |(key, value)| format!("{key}={value}");
+    manifest.match_labels().map(equal).collect::<Vec<_>>().join(",")
+}
+
+fn unreachable(manifest: &Manifest, error: &kube::Error) -> Trouble {
+    Trouble::passing(
+        Reason::ApiServerUnreachable,
+        format!("{}: {}", manifest.key(), api_error::message(error)),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use kube::api::ApiResource;
+    use serde_json::Value;
+
+    use super::*;
+
+    fn claim(name: &str, storage: &str, class: Option<&str>, modes: &[&str]) -> Value {
+        json!({
+            "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name},
+            "spec": {
+                "storageClassName": class, "accessModes": modes, "resources": {"requests": {"storage": storage}},
+            },
+        })
+    }
+
+    fn set(templates: &[Value]) -> Value {
+        json!({
+            "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "set"},
+            "spec": {"replicas": 2, "volumeClaimTemplates": templates},
+        })
+    }
+
+    fn manifest<K: kube::Resource<DynamicType = ()>>(body: Value) -> Manifest {
+        let name = body["metadata"]["name"].as_str().unwrap().to_owned();
+        let (resource, ownership) = (ApiResource::erase::<K>(&()), crate::build::Ownership::Controlled);
+        Manifest { resource, namespace: "ns".to_owned(), name, body, ownership }
+    }
+
+    #[test]
+    fn a_template_changes_with_its_size_class_or_access_modes() {
+        let live = serde_json::from_value(set(&[claim("data", "10Gi", None, &["a", "b"])])).unwrap();
+        for (wanted, is_changed) in [
+            (claim("data", "10240Mi", None, &["b", "a"]), false),
+            (claim("data", "20Gi", None, &["a", "b"]), true),
+            (claim("data", "9Gi", None, &["a", "b"]), true),
+            (claim("data", "10Gi", Some("fast"), &["a", "b"]), true),
+            (claim("data", "10Gi", None, &["a"]), true),
+            (claim("other", "20Gi", None, &["a", "b"]), false),
+        ] {
+            let manifest = manifest::<StatefulSet>(set(std::slice::from_ref(&wanted)));
+            assert_eq!(changed_templates(&manifest, &live).len(), usize::from(is_changed), "{wanted}");
+        }
+    }
+
+    #[test]
+    fn claims_of_a_workload_are_recognized_by_name() {
+        let template = claim("data", "10Gi", None, &["ReadWriteOnce"]);
+        let manifests = [
+            manifest::<StatefulSet>(set(&[template])),
+            manifest::<PersistentVolumeClaim>(claim("backup", "10Gi", None, &["ReadWriteMany"])),
+        ];
+        let expected = expected_claims(&manifests);
+        assert_eq!(expected, ["data-set-0", "data-set-1", "backup"]);
+        assert!(expected.iter().all(|claim| is_made_by(&manifests, claim)));
+        assert!(is_made_by(&manifests, "data-set-7"), "of a pod that was removed");
+        for other in ["data-set", "data-set-a-0", "data-other-0", "backup-0", "set-0"] {
+            assert!(!is_made_by(&manifests, other), "{other}");
+        }
+        let seen = |name: &str, created: Option<&str>| {
+            let mut claim = claim(name, "10Gi", None, &[]);
+            claim["metadata"]["creationTimestamp"] = json!(created);
+            (ObjectKey::new("PersistentVolumeClaim", "ns", name), Observed::project(&claim))
+        };
+        let made: Timestamp = "2026-01-01T00:00:10Z".parse().unwrap();
+        let (before, since) = ("2026-01-01T00:00:09Z", "2026-01-01T00:00:10Z");
+        let are_new = |changed: (ObjectKey, Observed)| {
+            let mut claims: Vec<_> = expected.iter().map(|name| seen(name, Some(since))).collect();
+            claims.retain(|(key, _)| *key != changed.0);
+            claims.push(changed);
+            are_all_since(made, &expected, &claims)
+        };
+        assert!(are_new(seen("backup", Some(since))));
+        assert!(!are_new(seen("backup", Some(before))));
+        assert!(!are_new(seen("data-set-1", Some(before))));
+        assert!(!are_new(seen("data-set-1", None)));
+        // A claim that is left over from more instances counts too.
+        assert!(are_new(seen("data-set-2", Some(since))) && !are_new(seen("data-set-2", Some(before))));
+        // A claim that is not cached may be an old one.
+        let all_but_one: Vec<_> = expected[1..].iter().map(|name| seen(name, Some(since))).collect();
+        assert!(!are_all_since(made, &expected, &all_but_one));
+    }
+}

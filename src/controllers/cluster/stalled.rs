@@ -1,0 +1,29 @@
+//! Publishes Events when a cluster becomes stalled, and when it recovers.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use kube::Resource;
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::{MultigresCluster, STALLED, condition};
+
+use crate::controllers::context::Context;
+use crate::events::EventReason;
+
+/// Publishes an Event if the new conditions differ from the recorded ones.
+pub async fn publish(cluster: &MultigresCluster, cx: &Context, recorded: &[Condition], now: &[Condition]) {
+    let reason = |conditions| stalled(conditions).map(|condition: &Condition| condition.reason.as_str());
+    let uid = cluster.uid_str();
+    if !cx.reported_stalls.is_news(uid, reason(recorded), reason(now)) {
+        return;
+    }
+    let about = cluster.object_ref(&());
+    if let Some(condition) = stalled(now) {
+        cx.events.about_condition(&about, condition).await;
+    } else {
+        let note = "No longer stalled.".to_owned();
+        cx.events.normal(&about, EventReason::Resumed, note).await;
+    }
+}
+
+fn stalled(conditions: &[Condition]) -> Option<&Condition> {
+    condition(conditions, STALLED).filter(|condition| condition.status == "True")
+}

@@ -1,0 +1,187 @@
+//! The status of MultigresBackups, which several tasks write, and their controller, which reports what they wait
+//! for.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::api::{Api, Patch, PatchParams};
+use kube::runtime::reflector::ObjectRef;
+use kube::{Client, Resource, ResourceExt};
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, ShardBackup, Truth};
+use multigres_planner::Reason;
+use multigres_planner::backup::BackupWait;
+use multigres_planner::backup::part::ShardId;
+use serde_json::json;
+
+use crate::api_error;
+use crate::client::timed_out;
+use crate::clock::Clock;
+use crate::controllers::context::{Context, Error, STATUS_MANAGER};
+use crate::controllers::runtime::controller::Controlled;
+use crate::controllers::runtime::statuses::printable;
+use crate::controllers::runtime::stores::Stores;
+use crate::status::backups::record;
+
+/// Interval at which an unfinished MultigresBackup is reconciled, because the reason for its wait may have changed.
+const RECONCILE_INTERVAL: Duration = Duration::from_secs(30);
+/// Number of attempts to write a status that others write at the same time.
+const ATTEMPTS: usize = 5;
+
+/// Access to MultigresBackups.
+#[derive(Clone)]
+pub struct Records {
+    pub client: Client,
+    pub stores: Stores,
+    pub clock: Arc<dyn Clock>,
+}
+
+impl Records {
+    /// Uses the client, the caches and the clock of the controllers.
+    pub fn of(cx: &Context) -> Self {
+        Self { client: cx.client.clone(), stores: cx.stores.clone(), clock: cx.clock.clone() }
+    }
+
+    /// Changes the status of a MultigresBackup, unless it has finished or was deleted. Returns the object if the
+    /// status changed. Never overwrites changes that others have made since it was read.
+    pub async fn update(
+        &self,
+        reference: &ObjectRef<MultigresBackup>,
+        uid: &str,
+        wait: Option<&BackupWait>,
+        change: impl Fn(&mut Vec<ShardBackup>) + Sync,
+    ) -> Result<Option<MultigresBackup>, Error> {
+        let namespace = reference.namespace.clone().unwrap_or_default();
+        let api: Api<MultigresBackup> = Api::namespaced(self.client.clone(), &namespace);
+        let failed = |error: kube::Error| {
+            if timed_out(&error) {
+                Error::StatusTimedOut(reference.name.clone())
+            } else {
+                Error::Status(reference.name.clone(), Box::new(error))
+            }
+        };
+        for attempt in 1.. {
+            let found = api.get_opt(&reference.name).await.map_err(failed)?;
+            let Some(record) = found.filter(|record| record.uid().as_deref() == Some(uid)) else {
+                return Ok(None);
+            };
+            if record.status.as_ref().is_some_and(MultigresBackupStatus::has_ended) {
+                return Ok(None);
+            }
+            let mut parts = record.status.as_ref().map(|status| status.shards.clone()).unwrap_or_default();
+            change(&mut parts);
+            let status = record::status(&record, parts, &self.shards(&record), wait, &self.clock.now());
+            if record.status.as_ref() == Some(&status) {
+                return Ok(None);
+            }
+            match self.write(&api, &record, &status).await {
+                Ok(written) => return Ok(Some(written)),
+                Err(kube::Error::Api(status)) if status.code == 404 => return Ok(None),
+                Err(kube::Error::Api(status)) if status.code == 409 && attempt < ATTEMPTS => {}
+                Err(error) => return Err(failed(error)),
+            }
+        }
+        Ok(None)
+    }
+
+    async fn write(
+        &self,
+        api: &Api<MultigresBackup>,
+        record: &MultigresBackup,
+        status: &MultigresBackupStatus,
+    ) -> kube::Result<MultigresBackup> {
+        let metadata = json!({
+            "name": record.name_any(), "uid": record.uid(), "resourceVersion": record.resource_version(),
+        });
+        let patch = json!({
+            "apiVersion": MultigresBackup::api_version(&()), "kind": MultigresBackup::kind(&()),
+            "metadata": metadata, "status": printable(status),
+        });
+        let params = PatchParams::apply(STATUS_MANAGER).force();
+        api.patch_status(&record.name_any(), &params, &Patch::Apply(&patch)).await
+    }
+
+    /// The shards of the database that a MultigresBackup names.
+    fn shards(&self, record: &MultigresBackup) -> Vec<ShardId> {
+        let mut shards: Vec<ShardId> =
+            of_database(&self.stores, record).iter().map(|shard| key(shard)).collect();
+        shards.sort();
+        shards
+    }
+}
+
+/// The key of a shard in a MultigresBackup.
+pub fn key(shard: &MultiShard) -> ShardId {
+    ShardId { table_group: shard.spec.table_group.clone(), shard: shard.spec.shard.clone() }
+}
+
+/// True if a MultigresBackup requests a backup of the shard's database.
+pub fn is_about(record: &MultigresBackup, shard: &MultiShard) -> bool {
+    record.namespace() == shard.namespace()
+        && record.spec.cluster == shard.spec.cluster
+        && record.spec.database == shard.spec.database
+}
+
+/// The shards that a MultigresBackup covers.
+pub fn of_database(stores: &Stores, record: &MultigresBackup) -> Vec<Arc<MultiShard>> {
+    let shards = stores.shards.state().into_iter();
+    shards.filter(|shard| is_about(record, shard) && shard.metadata.deletion_timestamp.is_none()).collect()
+}
+
+impl Controlled for MultigresBackup {
+    /// Triggers the controllers of the shards, which take the backups, and reports their state.
+    async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
+        cx.backups.note_record(&self);
+        let has_ended = self.status.as_ref().is_some_and(MultigresBackupStatus::has_ended);
+        let shards = of_database(&cx.stores, &self);
+        if has_ended || self.metadata.deletion_timestamp.is_some() {
+            return Ok(None);
+        }
+        for shard in &shards {
+            cx.stores.shards.waker.wake(ObjectRef::from_obj(shard.as_ref()));
+        }
+        let wait =
+            shards.iter().find_map(|shard| held_back(shard).or_else(|| cx.backups.wait(shard.uid_str())));
+        let reference = ObjectRef::from_obj(self.as_ref());
+        let uid = self.uid_str();
+        Records::of(&cx).update(&reference, uid, wait.as_ref(), |_| {}).await?;
+        Ok(Some(RECONCILE_INTERVAL))
+    }
+}
+
+/// The reason why no backup of the shard is attempted.
+fn held_back(shard: &MultiShard) -> Option<BackupWait> {
+    let (reason, message) = if shard.spec.paused {
+        (Reason::Paused, "the cluster is paused")
+    } else if shard.status.as_ref().is_none_or(|status| status.initialized != Truth::True) {
+        (Reason::Unavailable, "the database has no data yet")
+    } else {
+        return None;
+    };
+    Some(BackupWait { reason, message: message.to_owned() })
+}
+
+/// Text of an error and its causes.
+pub fn in_words(error: &Error) -> String {
+    api_error::chain(error)
+}
+
+#[cfg(test)]
+mod tests {
+    use multigres_crds::v1alpha1::MultiShardStatus;
+
+    use super::*;
+
+    #[test]
+    fn a_record_shows_that_its_database_is_paused_or_empty() {
+        let cluster =
+            serde_saphyr::from_str(include_str!("../../../../tests/samples/two-cells.yaml")).unwrap();
+        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
+        let reason = |shard: &MultiShard| held_back(shard).map(|wait| wait.reason);
+        assert_eq!(reason(&shard), Some(Reason::Unavailable));
+        shard.status = Some(MultiShardStatus { initialized: Truth::True, ..MultiShardStatus::default() });
+        assert_eq!(reason(&shard), None);
+        shard.spec.paused = true;
+        assert_eq!(reason(&shard), Some(Reason::Paused));
+    }
+}

@@ -1,0 +1,250 @@
+//! Creates the roles of a database and their Secrets, and applies changed passwords.
+//!
+//! The connection Secret of an application appears once its role can log in. A changed password is first applied in
+//! PostgreSQL, and then written to the Secret. So clients that follow the Secret can always connect.
+//!
+//! The PostgreSQL exporter reads its password only when it starts, so its Secret exists before the pods.
+
+mod passwords;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use futures::future::join_all;
+use k8s_openapi::ByteString;
+use kube::Resource;
+use multigres_crds::defaults;
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, Truth};
+use multigres_planner::Reason;
+use multigres_planner::logins::{FoundRole, MONITOR, ROLES, RolePlan, WantedRole, plan, protection};
+use multigres_planner::password::StoredPassword;
+use multigres_webhooks::report::quote;
+
+use super::superuser::change;
+use crate::apply::OwnerReference;
+use crate::build::secrets::{monitor, role_connection};
+use crate::controllers::child::{secrets, topology};
+use crate::controllers::context::Context;
+use crate::events::EventReason;
+use crate::observe::ObjectKey;
+use crate::status::Trouble;
+use crate::topology::Roles;
+
+/// Content of a Secret.
+type SecretData = BTreeMap<String, ByteString>;
+
+/// Names of the roles that can log in, and the problems with others.
+#[derive(Debug, Default)]
+pub struct LoginReport {
+    /// Names of the roles. None if PostgreSQL was not asked.
+    pub roles: Option<Vec<String>>,
+    /// Problems that occurred.
+    pub troubles: Vec<Trouble>,
+}
+
+/// Ensures that the Secret with the password of the PostgreSQL exporter exists, if the exporter has its own role.
+pub async fn ensure_monitor(shard: &MultiShard, cx: &Context, owner: &OwnerReference) -> Option<Trouble> {
+    if !shard.spec.has_monitor() {
+        return None;
+    }
+    let name = shard.spec.names().monitor();
+    let key = ObjectKey::new("Secret", shard.namespace_str(), &name);
+    if cx.objects.get(&key).is_some_and(|seen| cx.applier.is_unchanged(&owner.uid, &key, &seen)) {
+        return None;
+    }
+    let stored = match secrets::read(shard, cx, &name).await {
+        Ok(secret) => StoredPassword::of(secret.as_ref(), defaults::PASSWORD_KEY),
+        Err(trouble) => return Some(trouble),
+    };
+    let password = stored.into_password().unwrap_or_else(secrets::random_password);
+    secrets::ensure_manifest(cx, owner, &monitor(shard, &password)).await
+}
+
+/// Makes the roles of a shard match its spec while its primary accepts writes. A shard is not Ready before that, nor
+/// before it has its [`protection`].
+pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginReport {
+    let before = shard.status.as_ref().map_or(&[][..], |status| &status.roles);
+    // Another shard has the roles of applications if this one has no record.
+    let no_record = DatabaseRecord::default();
+    let record = shard.spec.database_record.as_ref().unwrap_or(&no_record);
+    if shard.spec.paused || roles.serving_writes != Truth::True {
+        return LoginReport::default();
+    }
+    change::revert_manual_change(shard, cx).await;
+    let owner = OwnerReference::to(shard);
+    let state = secrets::secrets_digest(shard, cx, &secrets_of(shard, &record.roles));
+    if cx.logins.are_unchanged(&owner.uid, state) {
+        return LoginReport::default();
+    }
+    let (mut wanted, mut connections, mut troubles) = (Vec::new(), Vec::new(), Vec::new());
+    let secrets = join_all(record.roles.iter().map(|role| read(shard, cx, role))).await;
+    for (role, secrets) in record.roles.iter().zip(secrets) {
+        let (password, connection) = secrets.map_err(|trouble| troubles.push(trouble)).ok().unzip();
+        wanted.push(WantedRole::of_application(role, password));
+        connections.push(connection.flatten());
+    }
+    if shard.spec.has_monitor() {
+        let password = passwords::of_exporter(shard, cx).await.map_err(|trouble| troubles.push(trouble));
+        wanted.push(WantedRole::of_exporter(password.ok()));
+    }
+    let protection = protection(&shard.spec);
+    let digest = digest(record, &wanted, &connections, &protection);
+    if cx.logins.are_right(&owner.uid, digest, state.filter(|_| troubles.is_empty())) {
+        return LoginReport { roles: None, troubles };
+    }
+    // The spec may return to the one that was right before the next check confirms this change.
+    cx.logins.forget(&owner.uid);
+    let changed = if wanted.is_empty() && before.is_empty() {
+        // Restored data may have roles of its source. They stay as they are until the spec has roles.
+        topology::execute(shard, cx, protection).await.map(|_| RolePlan::default())
+    } else {
+        change(shard, cx, &wanted, &protection).await
+    };
+    let plan = match changed {
+        Ok(plan) => plan,
+        Err(trouble) => return LoginReport { roles: None, troubles: [troubles, vec![trouble]].concat() },
+    };
+    wanted.retain(|wanted| !plan.refused.iter().any(|refused| refused == wanted.name));
+    let unwritten = write_secrets(shard, cx, record, &mut wanted).await;
+    let is_right = plan == RolePlan::default() && unwritten.is_empty();
+    troubles.extend(unwritten);
+    if !plan.refused.is_empty() {
+        let message = format!(
+            "Role {} is a superuser. Choose another name, or run `alter role` with `nosuperuser`.",
+            plan.refused.iter().map(|role| quote(role)).collect::<Vec<_>>().join(", ")
+        );
+        troubles.push(Trouble::lasting(Reason::RolesRefused, message));
+    }
+    let mut names = able_to_log_in(&wanted, before);
+    if is_right {
+        cx.logins.record_right(&owner.uid, digest);
+    } else {
+        // A removed role stays in the status until its sessions have ended, so that the operator continues to check
+        // it.
+        names.extend(before.iter().cloned());
+    }
+    LoginReport { roles: Some(names.into_iter().collect()), troubles }
+}
+
+/// Names of the roles that can log in. A role whose password cannot be read now counts if it could log in before.
+fn able_to_log_in(wanted: &[WantedRole<'_>], before: &[String]) -> BTreeSet<String> {
+    let is_able = |wanted: &&WantedRole<'_>| {
+        wanted.password.is_some() || before.iter().any(|before| before == wanted.name)
+    };
+    wanted.iter().filter(is_able).map(|wanted| wanted.name.to_owned()).collect()
+}
+
+/// Writes the connection Secrets of all applications whose password is known. A role whose Secret cannot be written
+/// loses its password here, so that it does not enter the status: its Secret would then look deleted by a user.
+async fn write_secrets(
+    shard: &MultiShard,
+    cx: &Context,
+    record: &DatabaseRecord,
+    wanted: &mut [WantedRole<'_>],
+) -> Vec<Trouble> {
+    let mut troubles = Vec::new();
+    for wanted in wanted {
+        let role = record.roles.iter().find(|role| role.name == wanted.name);
+        let Some((role, password)) = role.zip(wanted.password.as_deref()) else { continue };
+        let told = role.password_secret_ref.is_none().then_some(password);
+        let manifest = role_connection(shard, record, &role.name, told);
+        if let Some(trouble) = secrets::publish(shard, cx, &manifest).await {
+            troubles.push(trouble);
+            wanted.password = None;
+        }
+    }
+    troubles
+}
+
+/// Names of the Secrets of roles: the connection Secret of each application, the source of its password, and the
+/// Secret of the exporter.
+fn secrets_of(shard: &MultiShard, roles: &[DatabaseRole]) -> Vec<String> {
+    let connections = roles.iter().map(|role| shard.spec.published_as().role_connection(&role.name));
+    let passwords = roles.iter().filter_map(|role| passwords::source(shard, role));
+    let monitor = shard.spec.has_monitor().then(|| shard.spec.names().monitor());
+    connections.chain(passwords).chain(monitor).collect()
+}
+
+/// Password of a role, and the content of its connection Secret if that exists.
+async fn read(
+    shard: &MultiShard,
+    cx: &Context,
+    role: &DatabaseRole,
+) -> Result<(String, Option<SecretData>), Trouble> {
+    let name = shard.spec.published_as().role_connection(&role.name);
+    let connection = secrets::read(shard, cx, &name).await?;
+    let password = passwords::of_application(shard, cx, role, connection.as_ref()).await?;
+    Ok((password, connection.and_then(|secret| secret.data)))
+}
+
+/// Compares the roles with those in PostgreSQL, and changes them. Returns the plan.
+async fn change(
+    shard: &MultiShard,
+    cx: &Context,
+    wanted: &[WantedRole<'_>],
+    protection: &str,
+) -> Result<RolePlan, Trouble> {
+    let found = topology::execute(shard, cx, format!("{ROLES};\n{protection}")).await?.unwrap_or_default();
+    let mut found: Vec<FoundRole> = serde_json::from_str(&found)
+        .map_err(|_| Trouble::passing(Reason::RolesRefused, "The roles cannot be read from the primary."))?;
+    if shard.spec.database_record.is_none() {
+        // Roles of applications are not removed from a shard that no longer has the record.
+        found.retain(|role| role.name == MONITOR);
+    }
+    let plan = plan(wanted, &found);
+    if !plan.statements.is_empty() {
+        // The plan may give the database an owner, from which the superuser needs more protection.
+        topology::execute(shard, cx, plan.request(protection)).await?;
+    }
+    if !plan.changes.is_empty() {
+        let note = format!("Database {}: {}", quote(&shard.spec.database), plan.changes.join(", "));
+        cx.events.normal(&shard.object_ref(&()), EventReason::RolesChanged, note).await;
+    }
+    Ok(plan)
+}
+
+/// Digest of everything that determines the roles and their connection Secrets. The Secrets themselves are
+/// included, so that edits are detected.
+fn digest(
+    record: &DatabaseRecord,
+    wanted: &[WantedRole<'_>],
+    connections: &[Option<SecretData>],
+    protection: &str,
+) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    // These are plain data, so serialization cannot fail.
+    serde_json::to_string(&(record, connections, protection)).unwrap_or_default().hash(&mut hasher);
+    for role in wanted {
+        (role.name, &role.password).hash(&mut hasher);
+    }
+    hasher.finish()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_edited_connection_secret_changes_the_digest() {
+        let record = DatabaseRecord::default();
+        let data = |host: &str| Some(SecretData::from([("host".to_owned(), ByteString(host.into()))]));
+        let digest = |connection: Option<SecretData>| digest(&record, &[], &[connection], "");
+        assert_eq!(digest(data("a")), digest(data("a")));
+        for edited in [data("b"), Some(SecretData::new()), None] {
+            assert_ne!(digest(edited), digest(data("a")));
+        }
+    }
+
+    #[test]
+    fn a_role_stays_in_the_status_while_its_secret_is_unreadable() {
+        let roles = ["new", "known", "silent", "never"]
+            .map(|name| DatabaseRole { name: name.to_owned(), ..DatabaseRole::default() });
+        let passwords = [Some("a"), Some("b"), None, None].map(|password| password.map(str::to_owned));
+        let wanted = roles.iter().zip(passwords);
+        let wanted: Vec<_> =
+            wanted.map(|(role, password)| WantedRole::of_application(role, password)).collect();
+        let names = able_to_log_in(&wanted, &["known", "silent", "removed"].map(str::to_owned));
+        assert_eq!(names.into_iter().collect::<Vec<_>>(), ["known", "new", "silent"]);
+    }
+}

@@ -1,0 +1,390 @@
+//! Restores shards: before a shard gets pods, a Job creates its first backup from that of another shard.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
+use kube::{Resource, ResourceExt};
+use multigres_crds::kind::StoredObject;
+use multigres_crds::labels::{self, Labels};
+use multigres_crds::names;
+use multigres_crds::v1alpha1::{self, MultiShard, RestoreFrom, Truth};
+use multigres_planner::Reason;
+
+use super::job_message;
+use crate::build::repository::Repository;
+use crate::build::restore::{self, REQUEST};
+use crate::controllers::child::wanted::{ChildPlan, RestoreReport, missing};
+use crate::controllers::context::Context;
+use crate::events::EventReason;
+use crate::observe::{JobRun, ObjectKey, Observed};
+use crate::status::{ConditionState, Trouble};
+
+/// Type of the condition about a restore.
+pub const RESTORED: &str = "Restored";
+
+/// Time for which the Job of a successful restore is kept because of its log. It is then deleted, because its pod
+/// keeps the temporary volume, which is as large as that of an instance.
+const LOG_KEPT: SignedDuration = SignedDuration::from_hours(24);
+
+/// The state that decides the next step of a restore.
+#[expect(clippy::struct_excessive_bools, reason = "each bool is an independent observation")]
+#[derive(Clone, Copy, Debug, Default)]
+struct RestoreSituation {
+    /// True if the status says that the restore has succeeded.
+    is_restored: bool,
+    /// True if the shard has its own data, or is about to get it.
+    has_data: bool,
+    /// The Job, and true if it belongs to the current `restoreFrom`.
+    job: Option<(JobRun, bool)>,
+    /// True if the volume of another request still exists, with the data that was restored on it.
+    has_former_volume: bool,
+    /// True if the location of the source's backups is known.
+    has_source: bool,
+}
+
+/// The next step of a restore.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum RestoreStep {
+    /// Start the pods, because the data was restored.
+    Start,
+    /// Start the pods, because the shard already has data.
+    Ignore,
+    /// The location of the source's backups is unknown.
+    AwaitSource,
+    /// Delete the Job and the volume of an earlier `restoreFrom` first.
+    Replace,
+    /// Create the Job.
+    Create,
+    /// Wait for the Job.
+    Await,
+    /// The Job has failed permanently.
+    Fail,
+}
+
+impl RestoreSituation {
+    fn step(self) -> RestoreStep {
+        match self.job {
+            _ if self.is_restored => RestoreStep::Start,
+            Some((JobRun { ended: Some((_, true)), .. }, true)) => RestoreStep::Start,
+            _ if self.has_data => RestoreStep::Ignore,
+            Some((_, false)) => RestoreStep::Replace,
+            Some((JobRun { ended: Some((_, false)), .. }, true)) => RestoreStep::Fail,
+            Some((JobRun { ended: None, .. }, true)) => RestoreStep::Await,
+            None if self.has_former_volume => RestoreStep::Replace,
+            None if self.has_source => RestoreStep::Create,
+            None => RestoreStep::AwaitSource,
+        }
+    }
+
+    /// True if the Job of a successful restore has been kept for long enough.
+    fn is_log_old(self, now: Timestamp) -> bool {
+        let ended = self.job.and_then(|(run, _)| run.ended).filter(|(_, has_succeeded)| *has_succeeded);
+        self.is_restored && ended.is_some_and(|(ended, _)| now.duration_since(ended) >= LOG_KEPT)
+    }
+}
+
+/// Holds back the pods of a shard until its data is restored, if `restoreFrom` is set.
+pub async fn plan(shard: &MultiShard, cx: &Context, plan: &mut ChildPlan) {
+    let Some(from) = shard.spec.restore_from.as_deref() else { return };
+    let namespace = shard.namespace_str();
+    let name = shard.spec.names().restore();
+    let key = |kind| ObjectKey::new(kind, namespace, &name);
+    let source = source(shard, cx, from);
+    let is_current = |object: &Observed| object.has_label(REQUEST, &restore::request(from));
+    let run = |job: Observed| (job.job.as_deref().copied().unwrap_or_default(), is_current(&job));
+    let volume = cx.objects.get(&key("PersistentVolumeClaim"));
+    let situation = RestoreSituation {
+        is_restored: restored(shard).is_some(),
+        has_data: has_data(shard, cx),
+        job: cx.objects.get(&key("Job")).filter(|job| !job.deleting).map(run),
+        has_former_volume: volume.as_ref().is_some_and(|volume| volume.deleting || !is_current(volume)),
+        has_source: source.is_some(),
+    };
+    let step = situation.step();
+    if let (RestoreStep::Create | RestoreStep::Await, Some(source)) = (step, &source) {
+        let objects = restore::restore(shard, from, source);
+        plan.manifests.extend(missing(objects, step == RestoreStep::Await, volume.as_ref()));
+    }
+    match step {
+        // Keep the volume, so that another attempt can continue.
+        RestoreStep::Await | RestoreStep::Fail => {
+            plan.kept.extend([key("Job"), key("PersistentVolumeClaim")]);
+        }
+        RestoreStep::Start | RestoreStep::Ignore if !situation.is_log_old(cx.clock.now().0) => {
+            plan.kept.push(key("Job"));
+        }
+        _ => {}
+    }
+    let has_message = situation.job.is_some() && !situation.is_restored;
+    let job_output = if has_message { job_message::read(cx, namespace, &name).await } else { None };
+    plan.restore = report(shard, from, step, job_output.as_deref());
+    if step == RestoreStep::Start && !situation.is_restored {
+        announce(shard, cx, &plan.restore).await;
+    }
+    if plan.restore.trouble.is_some() {
+        plan.manifests.retain(|manifest| manifest.resource.kind != "StatefulSet");
+    }
+}
+
+/// Publishes an Event about a restore that has just succeeded. The cached status may not show the success yet, so
+/// this can be called several times.
+async fn announce(shard: &MultiShard, cx: &Context, report: &RestoreReport) {
+    let Some(condition) = &report.condition else { return };
+    if cx.announced_restores.insert(shard.uid_str(), ()).is_none() {
+        cx.events.normal(&shard.object_ref(&()), EventReason::Restored, condition.message.clone()).await;
+    }
+}
+
+/// The condition, and the reason why there are no pods. `job_output` is the message with which the Job ended.
+fn report(
+    shard: &MultiShard,
+    from: &RestoreFrom,
+    step: RestoreStep,
+    job_output: Option<&str>,
+) -> RestoreReport {
+    let names = source_names(shard, from);
+    let part = if names.is_default() {
+        String::new()
+    } else {
+        format!("shard {}/{} of ", names.table_group, names.shard)
+    };
+    let source = format!("{part}database \"{}\" of cluster \"{}\"", names.database, names.cluster);
+    let ended = |status: bool, reason, message: String| RestoreReport {
+        condition: Some(ConditionState::new(RESTORED, status, reason, message)),
+        trouble: None,
+    };
+    match step {
+        RestoreStep::Start => {
+            let message = match (restored(shard), job_output) {
+                (Some(recorded), _) => recorded.message.clone(),
+                (None, Some(output)) => format!("Restored from {source}: {output}"),
+                (None, None) => format!("Restored from {source}"),
+            };
+            ended(true, Reason::Restored, message)
+        }
+        RestoreStep::Ignore => {
+            let message = "The database had data before restoreFrom was read, and keeps it. To restore a backup, add a \
+                           database of another name.";
+            ended(false, Reason::HasData, message.to_owned())
+        }
+        RestoreStep::Replace | RestoreStep::Create | RestoreStep::Await => {
+            let failure =
+                job_output.map(|output| format!(" An attempt has failed and is repeated: {output}"));
+            let message = format!("The backup of {source} is being restored.{}", failure.unwrap_or_default());
+            not_restored(Reason::Restoring, message, false)
+        }
+        RestoreStep::AwaitSource => {
+            let message = format!(
+                "This namespace has no {source}, nor a volume with its backups. Correct restoreFrom, or set \
+                 restoreFrom.repository."
+            );
+            not_restored(Reason::RestoreFailed, message, true)
+        }
+        RestoreStep::Fail => {
+            let (job, reason) =
+                (shard.spec.names().restore(), job_output.unwrap_or("see the logs of the Job's pods"));
+            let message = format!(
+                "The backup of {source} could not be restored: {reason}. Correct restoreFrom, or fix the cause and \
+                 delete Job {job} to try again."
+            );
+            not_restored(Reason::RestoreFailed, message, true)
+        }
+    }
+}
+
+/// The report of a restore that has not succeeded yet. It holds back the pods.
+fn not_restored(reason: Reason, message: String, lasting: bool) -> RestoreReport {
+    RestoreReport {
+        condition: Some(ConditionState::new(RESTORED, false, reason, message.clone())),
+        trouble: Some(Trouble { reason, message, lasting }),
+    }
+}
+
+/// The current condition.
+pub fn condition(shard: &MultiShard) -> Option<&Condition> {
+    v1alpha1::condition(&shard.status.as_ref()?.conditions, RESTORED)
+}
+
+/// The current condition, if the restore has succeeded.
+fn restored(shard: &MultiShard) -> Option<&Condition> {
+    condition(shard).filter(|condition| condition.status == Truth::True.as_str())
+}
+
+/// The condition of a paused shard, whose restore is not planned. It must not get lost, because it is the only
+/// record of a restore that has succeeded.
+pub fn while_paused(shard: &MultiShard) -> Option<ConditionState> {
+    let recorded = restored(shard).filter(|_| shard.spec.paused)?;
+    Some(ConditionState::new(RESTORED, true, Reason::Restored, recorded.message.clone()))
+}
+
+/// True if a shard has instances or volumes, or had data before.
+fn has_data(shard: &MultiShard, cx: &Context) -> bool {
+    let labels = Labels::of_shard(&shard.spec.names()).selector();
+    let namespace = shard.namespace_str();
+    let is_of_instance = |(_, object): &(ObjectKey, Observed)| object.labels.get(labels::POOL).is_some();
+    shard.status.as_ref().is_some_and(|status| status.initialized == Truth::True)
+        || ["StatefulSet", "PersistentVolumeClaim"]
+            .iter()
+            .any(|kind| cx.objects.labeled(namespace, kind, &labels).iter().any(is_of_instance))
+}
+
+/// The shard from whose backups a shard is restored.
+fn source_names<'a>(shard: &'a MultiShard, from: &'a RestoreFrom) -> names::Shard<'a> {
+    let (cluster, database) = from.source(&shard.spec.cluster, &shard.spec.database);
+    let range = from.shard.as_deref().unwrap_or(&shard.spec.shard);
+    names::Shard { cluster, database, table_group: &shard.spec.table_group, shard: range }
+}
+
+/// The location of the backups of an existing source. A shard that cannot serve has none: the prefix in its spec is that
+/// of another shard.
+fn repository_of(source: &MultiShard) -> Option<Repository> {
+    source.spec.can_serve().then(|| Repository::of(&source.spec))
+}
+
+/// The location of the source's backups: from `restoreFrom`, from the MultiShard of the source, or the volume that
+/// such a shard had.
+fn source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Repository> {
+    let names = source_names(shard, from);
+    if let Some(repository) = &from.repository {
+        let bucket = repository.s3.clone();
+        let bucket = bucket.map(|s3| Repository::Bucket { prefix: s3.shard_prefix(&names), s3 });
+        let claim = repository.claim.clone();
+        let claim =
+            claim.map(|claim| Repository::Volume { claim: claim.name, path: claim.path, beside: None });
+        return bucket.or(claim);
+    }
+    let namespace = shard.namespace_str();
+    let name = names.name();
+    let live = cx.stores.shards.find(|other| {
+        other.namespace().as_deref() == Some(namespace)
+            && other.name_any() == name
+            && other.spec.cluster == names.cluster
+    });
+    if let Some(live) = live {
+        return repository_of(&live);
+    }
+    let claim = names.backup();
+    let exists = cx.objects.get(&ObjectKey::new("PersistentVolumeClaim", namespace, &claim)).is_some();
+    exists.then_some(Repository::Volume { claim, path: None, beside: None })
+}
+
+#[cfg(test)]
+mod tests {
+    use multigres_crds::v1alpha1::MultiShardStatus;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn pods_start_once_the_data_is_restored() {
+        let at = "2026-11-30T02:00:00Z".parse().unwrap();
+        let running = JobRun::default();
+        let (complete, failed) =
+            (JobRun { ended: Some((at, true)), ..running }, JobRun { ended: Some((at, false)), ..running });
+        let nothing = RestoreSituation::default();
+        let known = RestoreSituation { has_source: true, ..nothing };
+        let job = |run, is_current| RestoreSituation { job: Some((run, is_current)), ..known };
+        for (what, situation, expected) in [
+            ("its source is unknown", nothing, RestoreStep::AwaitSource),
+            ("it is new", known, RestoreStep::Create),
+            ("the Job runs", job(running, true), RestoreStep::Await),
+            (
+                "the Job runs, and the source is gone",
+                RestoreSituation { has_source: false, ..job(running, true) },
+                RestoreStep::Await,
+            ),
+            ("the Job failed", job(failed, true), RestoreStep::Fail),
+            ("the request was corrected", job(failed, false), RestoreStep::Replace),
+            ("the request was changed while it runs", job(running, false), RestoreStep::Replace),
+            (
+                "the volume of the corrected request is still there",
+                RestoreSituation { has_former_volume: true, ..known },
+                RestoreStep::Replace,
+            ),
+            ("the Job succeeded", job(complete, true), RestoreStep::Start),
+            (
+                "the pods have started",
+                RestoreSituation { has_data: true, ..job(complete, true) },
+                RestoreStep::Start,
+            ),
+            (
+                "the Job is gone by now",
+                RestoreSituation { has_data: true, is_restored: true, ..known },
+                RestoreStep::Start,
+            ),
+            (
+                "the request was changed afterwards",
+                RestoreSituation { is_restored: true, ..job(complete, false) },
+                RestoreStep::Start,
+            ),
+            ("it has data of its own", RestoreSituation { has_data: true, ..known }, RestoreStep::Ignore),
+            (
+                "it has data, and no source",
+                RestoreSituation { has_data: true, ..nothing },
+                RestoreStep::Ignore,
+            ),
+        ] {
+            assert_eq!(situation.step(), expected, "{what}");
+        }
+    }
+
+    #[test]
+    fn the_job_of_a_successful_restore_is_kept_for_a_day() {
+        let at: Timestamp = "2026-11-30T02:00:00Z".parse().unwrap();
+        let job = |passed| Some((JobRun { ended: Some((at, passed)), ..JobRun::default() }, true));
+        for (job, is_restored, hours, expected) in [
+            (job(true), true, 23, false),
+            (job(true), true, 24, true),
+            // The result is not stored yet.
+            (job(true), false, 24, false),
+            (job(false), true, 24, false),
+            (Some((JobRun::default(), true)), true, 24, false),
+            (None, true, 24, false),
+        ] {
+            let situation = RestoreSituation { is_restored, job, ..RestoreSituation::default() };
+            let now = at + SignedDuration::from_hours(hours);
+            assert_eq!(situation.is_log_old(now), expected, "{situation:?} after {hours} h");
+        }
+    }
+
+    #[test]
+    fn no_two_shards_are_restored_from_the_same_prefix() {
+        let text = include_str!("../../../tests/samples/tablegroups-cluster.yaml");
+        let mut cluster: v1alpha1::MultigresCluster = serde_saphyr::from_str(text).unwrap();
+        cluster.spec.backup = serde_json::from_value(json!({"s3": {"bucket": "b", "region": "r"}})).unwrap();
+        for (default_database, expected) in [
+            (
+                Some("production_db"),
+                [Some(""), Some("/shards/orders_tg/0-80"), Some("/shards/orders_tg/80-inf")],
+            ),
+            (None, [Some(""), None, None]),
+        ] {
+            cluster.spec.databases.as_mut().unwrap().default_database = default_database.map(str::to_owned);
+            let prefix = |shard: MultiShard| match repository_of(&shard)? {
+                Repository::Bucket { prefix, .. } => Some(prefix),
+                volume @ Repository::Volume { .. } => panic!("{volume:?}"),
+            };
+            let prefixes: Vec<_> = multigres_crds::resolve::shards(&cluster).map(prefix).collect();
+            let full = |end: &str| format!("example-sharded-cluster/production_db{end}");
+            assert_eq!(prefixes, expected.map(|end| end.map(full)));
+        }
+    }
+
+    #[test]
+    fn a_paused_shard_remains_restored() {
+        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
+        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
+        for (status, paused, expected) in
+            [("True", true, Some("Restored")), ("True", false, None), ("False", true, None)]
+        {
+            let condition = json!({
+                "type": RESTORED, "status": status, "reason": "Restored", "message": "from a backup",
+                "lastTransitionTime": "2026-11-30T02:00:00Z",
+            });
+            let mut report = MultiShardStatus::default();
+            report.conditions.push(serde_json::from_value(condition).unwrap());
+            (shard.status, shard.spec.paused) = (Some(report), paused);
+            let kept = while_paused(&shard).map(|condition| condition.reason.as_str());
+            assert_eq!(kept, expected, "{status} {paused}");
+        }
+    }
+}
