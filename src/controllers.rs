@@ -3,7 +3,6 @@
 mod child;
 mod cluster;
 mod context;
-mod memories;
 mod runtime;
 mod shard;
 mod stateless;

@@ -24,7 +24,6 @@ pub mod memory;
 pub mod metrics;
 pub mod observe;
 pub mod operator;
-pub mod rollout;
 pub mod server;
 pub mod signal;
 #[cfg(test)]

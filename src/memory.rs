@@ -109,8 +109,14 @@ impl<V: Clone + Send + 'static> Gathered<PerObject<V>> {
 }
 
 /// One value for each object, by uid.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct PerObject<V>(Arc<Mutex<HashMap<String, V>>>);
+
+impl<V> Clone for PerObject<V> {
+    fn clone(&self) -> Self {
+        Self(self.0.clone())
+    }
+}
 
 impl<V: Send + 'static> PerObject<V> {
     /// Creates an empty memory and registers it.

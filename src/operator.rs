@@ -16,10 +16,9 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::admission::{CertificateSource, Own, Trust, TrustGates};
+use crate::admission::{self, CertificateSource, Own, Trust, TrustGates};
 use crate::build::Environment;
 use crate::client::Clients;
-use crate::clock::SystemClock;
 use crate::controllers::{Caches, Dependencies, Engine};
 use crate::crd_check::check_crds;
 use crate::election::{self, Election, Fence};
@@ -29,7 +28,7 @@ use crate::metrics::Metrics;
 use crate::observe::{Classes, ClusterIndex, Scope};
 use crate::server::{Gate, Readiness, Server, ServerArgs, Services, duration};
 use crate::topology::{self, Topology};
-use crate::{admission, api_error, install, signal};
+use crate::{api_error, install, signal};
 
 /// Interval of attempts to read the operator's own identity.
 const IDENTITY_RETRY: Duration = Duration::from_secs(2);
@@ -205,7 +204,6 @@ fn dependencies(
             certificates: args.certificates.timing(),
         },
         topology: args.topology.connect(),
-        clock: Arc::new(SystemClock),
         server_clock: clients.server_clock(),
         metrics: metrics.clone(),
         cluster_index: Arc::new(ClusterIndex::default()),

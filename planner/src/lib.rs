@@ -6,7 +6,10 @@ pub mod etcd;
 pub mod logins;
 pub mod password;
 pub mod roles;
+pub mod shard;
 
+mod moment;
 mod reason;
 
+pub use moment::Moment;
 pub use reason::Reason;

@@ -93,8 +93,7 @@ pub enum Reason {
     ApiServerUnreachable,
     /// The database has data, but its password Secret or the key in it is missing, and no connection Secret from
     /// the operator has a password that PostgreSQL accepts. Restore the password Secret: a new password would not
-    /// open the data. Until then, running pods continue to run and rollouts wait, but a repair can still evict a pod,
-    /// which then cannot start.
+    /// open the data. Until then, running pods continue to run, and neither a rollout nor a repair replaces one.
     PasswordMissing,
     /// The password Secret was changed, and PostgreSQL does not have the new password yet. The operator changes it as soon as a
     /// primary serves and all pods can be replaced. If none serves because pods were started with a wrong password,

@@ -84,7 +84,24 @@ pub enum Role {
     Standby,
 }
 
+impl PoolerState {
+    /// True if it is a running primary, or streams from one.
+    pub fn is_up_to_date(&self) -> bool {
+        self.streaming || (self.role == Some(Role::Primary) && !self.stopped)
+    }
+}
+
 impl Roles {
+    /// True if a primary is known and serves writes.
+    pub fn is_led(&self) -> bool {
+        self.primary.is_some() && self.serving_writes == Truth::True
+    }
+
+    /// True if the pooler of a pod is in the primary's cohort.
+    pub fn is_in_cohort(&self, pod: &str) -> bool {
+        self.members.get(pod).is_some_and(|member| member.in_cohort)
+    }
+
     /// True if a pooler is known, even if it does not answer.
     pub fn has_poolers(&self) -> bool {
         !(self.members.is_empty() && self.unseen.is_empty())

@@ -15,7 +15,7 @@ use multigres_webhooks::knowledge::lookup::{Claim, Existing, Known, Lookup, Stor
 use serde::Serialize;
 
 use crate::build::POD_MONITOR;
-use crate::clock::{Clock, SystemClock};
+use crate::clock::time_of_day;
 use crate::controllers::Caches;
 use crate::observe::{Classes, ClusterIndex};
 
@@ -132,7 +132,7 @@ impl Lookup for CacheLookup {
     }
 
     fn now(&self) -> Known<Timestamp> {
-        Known::Yes(SystemClock.now().0)
+        Known::Yes(time_of_day())
     }
 
     fn has_topo_server(&self, namespace: &str, cluster: &str) -> Known<bool> {

@@ -1,4 +1,4 @@
-//! The trait that all kinds of children implement.
+//! The parts of a reconciliation that all kinds of children share, and the trait that each kind implements.
 
 pub mod certificates;
 pub mod finalizer;
@@ -22,17 +22,20 @@ use kube::Resource;
 use kube::core::NamespaceResourceScope;
 use multigres_crds::resolve::ChildType;
 use multigres_crds::v1alpha1::{PodSettings, ReadSecret, TopologyReference};
-use multigres_planner::Reason;
+use multigres_planner::{Moment, Reason};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use self::startup_secrets::memory::ReadSecrets;
 use self::tenant::InCluster;
-use self::wanted::ChildPlan;
+use self::topology::credentials::{CredentialSecrets, UserSecrets};
 use super::context::Context;
-use crate::apply::OwnerReference;
-use crate::build::{Build, Manifest};
+use crate::build::Build;
+use crate::memory::{Memories, PerObject};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
-use crate::topology::{self, Access, RecordWrite};
+use crate::topology::{Access, Error as TopologyError, RecordWrite};
+
+pub use reconcile::Pass;
 
 /// The record of a child in the topology.
 #[derive(Clone, Copy, Debug)]
@@ -59,6 +62,8 @@ pub trait Child:
 {
     /// The kind's status.
     type Status: PartialEq + Serialize + Send + Sync;
+    /// Facts for the status that only this kind has.
+    type Findings: Default + Send + Sync;
 
     /// Settings that all pods of the cluster share.
     fn pods(&self) -> &PodSettings;
@@ -76,13 +81,15 @@ pub trait Child:
     /// current status.
     fn internal_certificate(&self) -> Option<&ReadSecret>;
 
-    /// Computes the status from the observations.
-    fn status_from(&self, survey: &Survey, observation: &Observation, parts: StatusParts) -> Self::Status;
+    /// Observes the child, applies its objects, and takes its next step.
+    fn pass(
+        &self,
+        cx: &Context,
+        pass: &mut Pass<'_>,
+    ) -> impl Future<Output = (Self::Findings, Report)> + Send;
 
-    /// Creates the objects that pods need but that have no manifest, such as the password Secret.
-    fn prepare(&self, _cx: &Context, _owner: &OwnerReference) -> impl Future<Output = Prepared> + Send {
-        ready(Prepared::default())
-    }
+    /// Computes the status.
+    fn status_from(&self, survey: &Survey, findings: Self::Findings, parts: StatusParts) -> Self::Status;
 
     /// The record that the child has in the topology, if any.
     fn topology_record(&self) -> Option<TopologyRecord<'_>> {
@@ -94,7 +101,7 @@ pub trait Child:
         &self,
         _cx: &Context,
         _global: &Access,
-    ) -> impl Future<Output = Result<(), topology::Error>> + Send {
+    ) -> impl Future<Output = Result<(), TopologyError>> + Send {
         ready(Ok(()))
     }
 
@@ -102,66 +109,11 @@ pub trait Child:
     fn ensure_record(&self, _cx: &Context) -> impl Future<Output = Result<RecordWrite, Trouble>> + Send {
         ready(Ok(RecordWrite::Unchanged))
     }
-
-    /// Plans which objects may be applied now, and the next step.
-    fn plan(&self, _cx: &Context, manifests: &[Manifest]) -> impl Future<Output = ChildPlan> + Send {
-        ready(ChildPlan::unrestricted(manifests))
-    }
-
-    /// Executes the planned step once all objects are applied.
-    fn execute_step(
-        &self,
-        _cx: &Context,
-        _plan: &ChildPlan,
-    ) -> impl Future<Output = Result<(), Trouble>> + Send {
-        ready(Ok(()))
-    }
-
-    /// Observes facts that the workloads do not show, and takes the steps that depend on them, such as repairs and
-    /// backups.
-    fn observe(&self, _cx: &Context, _plan: &ChildPlan) -> impl Future<Output = Observation> + Send {
-        ready(Observation::default())
-    }
 }
 
-/// Result of preparing the objects that pods need.
-#[derive(Debug)]
-pub struct Prepared {
-    /// Problems that occurred.
-    pub troubles: Vec<Trouble>,
-    /// True if volumes, and the StatefulSets that create them, may be applied.
-    pub may_start: bool,
-    /// True if running pods may be replaced.
-    pub may_replace: bool,
-}
-
-impl Default for Prepared {
-    fn default() -> Self {
-        Self { troubles: Vec::new(), may_start: true, may_replace: true }
-    }
-}
-
-/// Observations of a child that its workloads do not show.
+/// Facts for the conditions of a child that its workloads do not show.
 #[derive(Debug, Default)]
-pub struct Observation {
-    /// The roles in a shard that the status shows.
-    pub roles: crate::topology::Roles,
-    /// True if the shard ever had data.
-    pub initialized: multigres_crds::v1alpha1::Truth,
-    /// Status of the shard's backups.
-    pub backup: Option<multigres_crds::v1alpha1::BackupStatus>,
-    /// Roles for applications and for the PostgreSQL exporter that can log in.
-    pub logins: Option<Vec<String>>,
-    /// Version of the password Secret that pods are to be started with.
-    pub password_version: Option<String>,
-    /// The Secret that the pods read only when they start.
-    pub read_secret: Option<ReadSecret>,
-    /// The Secret with the certificate that the components of the cluster present to each other.
-    pub internal_certificate: Option<ReadSecret>,
-    /// True if the cell's own topology server answers.
-    pub topology: Option<multigres_crds::v1alpha1::Truth>,
-    /// True if all members of the etcd have started at least once.
-    pub formed: bool,
+pub struct Report {
     /// Problems that do not show when objects are applied.
     pub troubles: Vec<Trouble>,
     /// Requirements that must be met for the child to be ready.
@@ -183,4 +135,62 @@ pub struct StatusParts {
     pub conditions: Vec<Condition>,
     /// The Secret with the certificate that the components of the cluster present to each other.
     pub internal_certificate: Option<ReadSecret>,
+    /// Message about the pending work on pods or volumes.
+    pub waiting_for: Option<String>,
 }
+
+/// The state about children of every kind.
+pub struct Memory {
+    /// Children whose topology root belongs to another cluster.
+    foreign_roots: PerObject<Trouble>,
+    /// The moments at which this process first saw the deletions that wait. The deletion timestamp comes from another
+    /// clock, which may differ by minutes.
+    deletions: PerObject<Moment>,
+    /// Secrets that pods read only when they start.
+    read_secrets: ReadSecrets,
+    /// The same for the certificate of the components.
+    internal_secrets: ReadSecrets,
+    credential_secrets: CredentialSecrets,
+    user_secrets: UserSecrets,
+}
+
+impl Memory {
+    pub fn new(memories: &Memories) -> Self {
+        Self {
+            foreign_roots: PerObject::new(memories, "foreign roots"),
+            deletions: PerObject::new(memories, "partings"),
+            read_secrets: ReadSecrets::new(memories, "read secrets"),
+            internal_secrets: ReadSecrets::new(memories, "internal secrets"),
+            credential_secrets: CredentialSecrets::new(memories),
+            user_secrets: UserSecrets::new(memories),
+        }
+    }
+}
+
+/// The methods of [`Child`] that only read fields of the type.
+macro_rules! own_fields {
+    ($status:ty) => {
+        type Status = $status;
+
+        fn pods(&self) -> &multigres_crds::v1alpha1::PodSettings {
+            &self.spec.pods
+        }
+
+        fn paused(&self) -> bool {
+            self.spec.paused
+        }
+
+        fn status(&self) -> Option<&Self::Status> {
+            self.status.as_ref()
+        }
+
+        fn conditions(&self) -> &[k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition] {
+            self.status.as_ref().map_or(&[], |status| &status.conditions)
+        }
+
+        fn internal_certificate(&self) -> Option<&multigres_crds::v1alpha1::ReadSecret> {
+            self.status.as_ref()?.internal_certificate.as_ref()
+        }
+    };
+}
+pub(super) use own_fields;

@@ -1,26 +1,26 @@
 //! Reconciles a cluster: applies, releases or deletes its children, and summarizes their status.
 
-pub mod lead;
-
 mod bring_up;
 mod cell_etcd;
 mod internal_tls;
 mod kept_parts;
+mod lead;
 mod shared_gateways;
 mod stalled;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use kube::runtime::reflector::ObjectRef;
 use kube::runtime::watcher::Event;
 use kube::{Resource, ResourceExt};
-use multigres_crds::kind::{ChildKind, Kind};
+use multigres_certs::PeerSecrets;
+use multigres_crds::kind::{ChildKind, Kind, StoredObject};
 use multigres_crds::resolve::{self, ChildType, Children};
 use multigres_crds::v1alpha1::*;
 use multigres_crds::{children_by, labels};
-use multigres_planner::Reason;
+use multigres_planner::{Moment, Reason};
 use multigres_webhooks::knowledge::footprint::{Conflict, Neighbor};
 
 use super::child::objects::apply;
@@ -28,11 +28,48 @@ use super::child::{finalizer, topology};
 use super::context::{Context, Error};
 use super::runtime::controller::Controlled;
 use super::runtime::intervals::{POLL_INTERVAL, cache_poll};
+use super::runtime::reported::Reported;
 use super::runtime::stores::{StoredKind, Stores, find};
 use crate::build::{self, Manifest, POD_MONITOR};
 use crate::events::EventReason;
+use crate::memory::{Memories, PerObject};
 use crate::observe::{ClusterIndex, ObjectKey, Observed};
 use crate::status::{ClusterView, Trouble, cluster_status, conditions};
+
+/// The state of the controller of clusters.
+pub struct Memory {
+    clusters: PerObject<Remembered>,
+    /// Orchestrators whose startup is complete. The caches may not show it yet.
+    bring_ups: PerObject<()>,
+    /// The time at which the certificate of the components of each cluster expires, for metrics.
+    pub certificate_expiry: PerObject<SystemTime>,
+}
+
+/// The state about one cluster.
+#[derive(Default)]
+struct Remembered {
+    /// The reason for which it was last reported as stalled.
+    stall: Reported,
+    /// The generation in which its own topology root had no registration of a unit.
+    clean_root: Option<i64>,
+    /// The certificate of its components and the authority, and when they were last valid.
+    internal_tls: Option<(PeerSecrets, Moment)>,
+}
+
+impl Memory {
+    pub fn new(memories: &Memories) -> Self {
+        Self {
+            clusters: PerObject::new(memories, "clusters"),
+            bring_ups: PerObject::new(memories, "bring-ups"),
+            certificate_expiry: PerObject::new(memories, "internal expiry"),
+        }
+    }
+
+    /// Reads or changes the state about a cluster.
+    fn with<T>(&self, cluster: &MultigresCluster, change: impl FnOnce(&mut Remembered) -> T) -> T {
+        self.clusters.update(cluster.uid_str(), change)
+    }
+}
 
 impl Controlled for MultigresCluster {
     async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {

@@ -1,33 +1,20 @@
-//! State and clients that all controllers share.
+//! The clients and caches that all controllers share.
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use kube::api::{Api, ApiResource, Patch, PatchParams};
 use kube::{Client, Resource, ResourceExt};
-use multigres_certs::PeerSecrets;
 use multigres_crds::kind::{Kind, StoredObject};
 use multigres_planner::Reason;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
-use tokio_util::task::TaskTracker;
 
-use super::child::startup_secrets::memory::ReadSecrets;
-use super::memories::{
-    BringUps, Certificates, CredentialSecrets, Drills, EndedPods, InitializedShards, Logins,
-    PendingDeletions, ReportedReasons, UserSecrets,
-};
-use super::runtime::failures::Failures;
 use super::runtime::intervals::{RESYNC_INTERVAL, retry};
-use super::runtime::statuses::{Statuses, printable};
+use super::runtime::statuses::printable;
 use super::runtime::stores::Stores;
-use super::shard::backups::memory::Backups;
-use super::shard::failover::memory::Failovers;
-use super::shard::lost::memory::LostInstances;
-use super::shard::proven_roles::ProvenRoles;
-use super::shard::stranded::memory::StrandedStandbys;
-use super::shard::superuser::memory::Passwords;
+use super::{child, cluster, runtime, shard};
 use crate::api_error;
 use crate::apply::{Applier, ApplyError, Outcome, OwnerReference};
 use crate::build::Environment;
@@ -35,14 +22,12 @@ use crate::client::{ServerClock, timed_out};
 use crate::clock::Clock;
 use crate::election::Fence;
 use crate::events::Events;
-use crate::memory::{Memories, PerObject};
-use crate::metrics::{Metrics, QueuedObject, ShardFacts};
+use crate::metrics::Metrics;
 use crate::observe::{Change, ClusterIndex, ObjectKey, Objects, Observed, Received};
-use crate::rollout::{Leaderless, ReadySince};
 use crate::status::{Trouble, is_starting};
 use crate::topology::Topology;
 
-/// State and clients that all controllers share.
+/// The clients and caches that all controllers share, and the memory of each.
 pub struct Context {
     /// The API server, as the operator.
     pub client: Client,
@@ -63,77 +48,17 @@ pub struct Context {
     /// The running components of Multigres.
     pub topology: Arc<dyn Topology>,
     /// The clock.
-    pub clock: Arc<dyn Clock>,
+    pub clock: Clock,
     /// The clock of the API server.
     pub server_clock: ServerClock,
     /// Publishes Events.
     pub events: Events,
     /// The metrics.
     pub metrics: Arc<Metrics>,
-    /// Registry of the state about objects, through which deleted objects are forgotten.
-    pub memories: Memories,
-    /// Number of consecutive failures, by object.
-    pub failures: Failures,
-    /// The statuses that were written last.
-    pub statuses: Statuses,
-    /// The reasons for which clusters were last reported as stalled.
-    pub reported_stalls: ReportedReasons,
-    /// Reasons of the conditions about the backups of shards.
-    pub reported_backups: ReportedReasons,
-    /// Shards that had data at some time.
-    pub initialized: InitializedShards,
-    /// Orchestrators whose startup is complete.
-    pub bring_ups: BringUps,
-    /// The generation of each cluster in which its own topology root had no registration of a unit.
-    pub clean_roots: PerObject<i64>,
-    /// Children whose topology root belongs to another cluster.
-    pub foreign_roots: PerObject<Trouble>,
-    /// The last roles of shards that served writes.
-    pub proven_roles: ProvenRoles,
-    /// Standbys that an abandoned election left without a primary.
-    pub stranded: StrandedStandbys,
-    /// Pods that the operator has just deleted or evicted.
-    pub ended_pods: EndedPods,
-    /// Times since which pods have been ready.
-    pub readiness: ReadySince,
-    /// Times since which shards have had no primary.
-    pub leaderless: Leaderless,
-    /// Children whose deletion waits for their topology record.
-    pub pending_deletions: PendingDeletions,
-    /// Passwords that are known to be right.
-    pub passwords: Passwords,
-    /// Roles that match the spec of their database.
-    pub logins: Logins,
-    /// Secrets that pods read only when they start.
-    pub read_secrets: ReadSecrets,
-    /// Secrets with the certificate of the components.
-    pub internal_secrets: ReadSecrets,
-    /// The certificate of the components of each cluster, and its authority.
-    pub internal_tls: PerObject<PeerSecrets>,
-    /// Watched Secrets with the credentials for topologies and components.
-    pub credential_secrets: CredentialSecrets,
-    /// Secrets of users with the credentials for topologies.
-    pub user_secrets: UserSecrets,
-    /// The time at which the certificate of the components of each cluster expires, for metrics.
-    pub internal_expiry: PerObject<SystemTime>,
-    /// The primaries of the shards, and running failovers.
-    pub failovers: Failovers,
-    /// Instances that do not follow their primary.
-    pub lost: Arc<LostInstances>,
-    /// Running rewinds of instances. Closed when the operator stops, so that no new one starts.
-    pub rewinds: TaskTracker,
-    /// Backups of the shards, and unfinished MultigresBackups.
-    pub backups: Arc<Backups>,
-    /// The last drills.
-    pub drills: Drills,
-    /// Shards whose successful restore was announced.
-    pub announced_restores: PerObject<()>,
-    /// Certificates of pgBackRest and of the components.
-    pub certificates: Certificates,
-    /// Facts about the shards, for metrics.
-    pub shard_facts: PerObject<ShardFacts>,
-    /// Objects that wait for their reconciliation.
-    pub queue: PerObject<QueuedObject>,
+    pub(super) runtime: runtime::Memory,
+    pub(super) clusters: cluster::Memory,
+    pub(super) children: child::Memory,
+    pub(super) shards: shard::Memory,
 }
 
 /// Field manager of status writes, separate from that of other writes.
@@ -155,7 +80,7 @@ impl Context {
     pub fn forget_gone(&self, change: &Change) {
         let Some(before) = &change.before else { return };
         if change.after.as_ref().is_none_or(|after| after.uid != before.uid) {
-            self.memories.forget(&before.uid);
+            self.runtime.memories.forget(&before.uid);
             if let Some(owner) = &before.owner {
                 self.applier.record_loss(&owner.uid);
             }
@@ -165,7 +90,7 @@ impl Context {
     /// Forgets all objects that no longer exist.
     pub fn sweep(&self) {
         let existing = self.objects.uids();
-        self.memories.sweep(|uid| existing.contains(uid));
+        self.runtime.memories.sweep(|uid| existing.contains(uid));
     }
 
     /// The cached state of an object. The status of a workload is ignored if it may be older than our last write.
@@ -173,12 +98,6 @@ impl Context {
         let mut observed = self.objects.get(key)?;
         observed.workload.current &= self.applier.is_shown(key, &observed);
         Some(observed)
-    }
-
-    /// The cached pod, unless it terminates or the operator has just ended it.
-    pub fn living_pod(&self, namespace: &str, name: &str) -> Option<Observed> {
-        let pod = self.objects.get(&ObjectKey::new("Pod", namespace, name))?;
-        (!pod.deleting && !self.ended_pods.contains(&pod.uid)).then_some(pod)
     }
 
     /// The API of a kind, for writes whose answers are not needed, and therefore not parsed.
@@ -201,13 +120,13 @@ impl Context {
     {
         let uid = object.uid_str();
         let (before, status) = (before.map_or(Value::Null, printable), printable(status));
-        if before == status && self.statuses.last_is(uid, &status) {
-            self.statuses.record_current(uid);
+        if before == status && self.runtime.statuses.last_is(uid, &status) {
+            self.runtime.statuses.record_current(uid);
             return Ok(None);
         }
-        let can_wait =
-            self.statuses.can_wait(uid, &before, &status) || self.is_first_of_start(object, &before, &status);
-        if can_wait && let Some(wait) = self.statuses.delay(uid) {
+        let can_wait = self.runtime.statuses.can_wait(uid, &before, &status)
+            || self.is_first_of_start(object, &before, &status);
+        if can_wait && let Some(wait) = self.runtime.statuses.delay(uid) {
             return Ok(Some(wait));
         }
         let (name, namespace) = (object.name_any(), object.namespace_str());
@@ -224,7 +143,7 @@ impl Context {
             Err(kube::Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(None),
             Err(error) => Err(Error::Status(name, Box::new(error))),
             Ok(_) => {
-                self.statuses.record_written(uid, &status);
+                self.runtime.statuses.record_written(uid, &status);
                 Ok(None)
             }
         }
@@ -234,7 +153,7 @@ impl Context {
     /// cluster says the same. Often the pods are ready in time, and a single write is enough.
     fn is_first_of_start<K: Resource>(&self, child: &K, before: &Value, status: &Value) -> bool {
         // The API server creates objects with a status without conditions.
-        before["conditions"].is_null() && self.statuses.is_new_child(child) && is_starting(status)
+        before["conditions"].is_null() && self.runtime.statuses.is_new_child(child) && is_starting(status)
     }
 
     /// Time until the next reconciliation: a retry after problems, which are counted, and the next poll otherwise.
@@ -246,11 +165,11 @@ impl Context {
         next_poll: Option<Duration>,
     ) -> Duration {
         let Some(trouble) = troubles.first() else {
-            self.failures.reset(uid);
+            self.runtime.backoffs.reset(uid);
             return next_poll.unwrap_or(RESYNC_INTERVAL);
         };
         self.metrics.failed(kind.as_str(), trouble.reason.as_str());
-        retry(self.failures.backoff(uid), next_poll)
+        retry(self.runtime.backoffs.next(uid), next_poll)
     }
 }
 

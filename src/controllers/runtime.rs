@@ -5,11 +5,27 @@
 
 pub mod controller;
 pub mod engine;
-pub mod failures;
 pub mod intervals;
+pub mod reported;
 pub mod statuses;
 pub mod stores;
 
+mod backoff;
 mod cache_tasks;
 mod wake;
 mod work_queue;
+
+use self::backoff::Backoffs;
+use self::statuses::Statuses;
+use crate::memory::{Memories, PerObject};
+use crate::metrics::QueuedObject;
+
+/// The state about objects of every kind.
+pub struct Memory {
+    /// Registry of all state about objects, through which deleted objects are forgotten.
+    pub memories: Memories,
+    pub backoffs: Backoffs,
+    pub statuses: Statuses,
+    /// Objects that wait for their reconciliation.
+    queue: PerObject<QueuedObject>,
+}

@@ -1,85 +1,29 @@
-//! Implements the trait [`Child`] for each kind.
+//! The children without volumes: the admin, the orchestrators and the cells.
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use std::sync::Arc;
+
+use kube::runtime::reflector::ObjectRef;
+use kube::{Resource, ResourceExt};
+use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
-use multigres_planner::etcd::quorum;
-pub(super) use own_fields;
 
-use super::child::wanted::ChildPlan;
-use super::child::{Child, Observation, StatusParts, TopologyRecord, startup_secrets, topology};
+use super::child::{Child, Pass, Report, StatusParts, TopologyRecord, own_fields, startup_secrets, topology};
 use super::context::Context;
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
-use super::shard::rollout;
-use super::topo_server;
-use crate::build::Manifest;
 use crate::status::{Requirement, Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite};
 
-/// The methods of [`Child`] that only read fields of the type.
-macro_rules! own_fields {
-    ($status:ty) => {
-        type Status = $status;
-
-        fn pods(&self) -> &PodSettings {
-            &self.spec.pods
-        }
-
-        fn paused(&self) -> bool {
-            self.spec.paused
-        }
-
-        fn status(&self) -> Option<&Self::Status> {
-            self.status.as_ref()
-        }
-
-        fn conditions(&self) -> &[Condition] {
-            self.status.as_ref().map_or(&[], |status| &status.conditions)
-        }
-
-        fn internal_certificate(&self) -> Option<&ReadSecret> {
-            self.status.as_ref()?.internal_certificate.as_ref()
-        }
-    };
-}
-
-impl Child for TopoServer {
-    own_fields!(TopoServerStatus);
-
-    async fn plan(&self, cx: &Context, manifests: &[Manifest]) -> ChildPlan {
-        topo_server::plan(self, cx, manifests).await
-    }
-
-    async fn execute_step(&self, cx: &Context, plan: &ChildPlan) -> Result<(), Trouble> {
-        topo_server::execute_step(self, cx, plan).await
-    }
-
-    async fn observe(&self, cx: &Context, plan: &ChildPlan) -> Observation {
-        topo_server::observe(self, cx, &plan.etcd)
-    }
-
-    fn status_from(&self, survey: &Survey, observation: &Observation, parts: StatusParts) -> Self::Status {
-        let members = usize::try_from(self.spec.replicas).unwrap_or_default();
-        let has_quorum = usize::try_from(survey.ready()).is_ok_and(|ready| ready >= quorum(members));
-        // An etcd that is out of space still answers reads, but refuses the writes of the components.
-        let out_of_space =
-            observation.troubles.iter().any(|trouble| trouble.reason == Reason::TopologyOutOfSpace);
-        TopoServerStatus {
-            observed_generation: parts.observed_generation,
-            conditions: parts.conditions,
-            available: (has_quorum && !out_of_space).into(),
-            formed: observation.formed,
-            ready_replicas: survey.ready(),
-            internal_certificate: parts.internal_certificate,
-            rollout: survey.rollout(None),
-        }
-    }
-}
-
 impl Child for MultiAdmin {
     own_fields!(MultiAdminStatus);
+    type Findings = ();
 
-    fn status_from(&self, survey: &Survey, _: &Observation, parts: StatusParts) -> Self::Status {
+    async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> ((), Report) {
+        pass.apply(self, cx).await;
+        ((), Report::default())
+    }
+
+    fn status_from(&self, survey: &Survey, (): (), parts: StatusParts) -> Self::Status {
         MultiAdminStatus {
             observed_generation: parts.observed_generation,
             conditions: parts.conditions,
@@ -94,8 +38,10 @@ impl Child for MultiAdmin {
 
 impl Child for MultiOrch {
     own_fields!(MultiOrchStatus);
+    type Findings = ();
 
-    async fn observe(&self, _: &Context, _: &ChildPlan) -> Observation {
+    async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> ((), Report) {
+        pass.apply(self, cx).await;
         let no_databases = self.spec.databases.is_empty().then(|| Requirement {
             met: Truth::Unknown,
             reason: Reason::NoDatabases,
@@ -108,10 +54,10 @@ impl Child for MultiOrch {
             (Reason::BringingUp, message)
         });
         let requirements = no_databases.into_iter().collect();
-        Observation { requirements, awaits, ..Observation::default() }
+        ((), Report { requirements, awaits, ..Report::default() })
     }
 
-    fn status_from(&self, survey: &Survey, _: &Observation, parts: StatusParts) -> Self::Status {
+    fn status_from(&self, survey: &Survey, (): (), parts: StatusParts) -> Self::Status {
         MultiOrchStatus {
             observed_generation: parts.observed_generation,
             conditions: parts.conditions,
@@ -124,10 +70,21 @@ impl Child for MultiOrch {
     }
 }
 
+/// Facts for the status of a cell.
+#[derive(Default)]
+pub struct CellFindings {
+    /// True if the cell's own topology server answers.
+    topology: Option<Truth>,
+    /// The Secret with the certificate of the gateways.
+    certificate: Option<ReadSecret>,
+}
+
 impl Child for MultiCell {
     own_fields!(MultiCellStatus);
+    type Findings = CellFindings;
 
-    async fn observe(&self, cx: &Context, _: &ChildPlan) -> Observation {
+    async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (CellFindings, Report) {
+        pass.apply(self, cx).await;
         let has_own_topology = self.spec.topology.address != self.spec.global_topology.address;
         let (topology, out_of_space) = if has_own_topology {
             let (available, out_of_space) = topology::observe_external(cx, self, &self.spec.topology).await;
@@ -139,10 +96,8 @@ impl Child for MultiCell {
         let before = self.status.as_ref().and_then(|status| status.certificate.as_ref());
         // Writing the status triggers no reconciliation, but the next one replaces gateways according to it.
         let is_new = certificate.as_ref() != before;
-        Observation {
-            topology,
+        let report = Report {
             troubles: out_of_space.into_iter().collect(),
-            read_secret: certificate,
             conditions: expiring.into_iter().collect(),
             next_poll: if is_new {
                 Some(FAST_POLL_INTERVAL)
@@ -151,8 +106,9 @@ impl Child for MultiCell {
             } else {
                 self.spec.multi_gateway.tls.as_ref().map(|_| startup_secrets::CHECK_INTERVAL)
             },
-            ..Observation::default()
-        }
+            ..Report::default()
+        };
+        (CellFindings { topology, certificate }, report)
     }
 
     fn topology_record(&self) -> Option<TopologyRecord<'_>> {
@@ -161,7 +117,7 @@ impl Child for MultiCell {
 
     async fn remove_record(&self, cx: &Context, global: &Access) -> Result<(), Error> {
         // Poolers are found only through the record of their cell.
-        if let Some(pod) = rollout::registered_in(self, cx, global).await {
+        if let Some(pod) = registered_in(self, cx, global).await {
             return Err(Error::InUse { pod, cell: self.spec.cell.clone() });
         }
         cx.topology.remove_cell(global, &self.spec).await
@@ -172,17 +128,53 @@ impl Child for MultiCell {
         topology::written(cx.topology.ensure_cell(&global, &self.spec).await)
     }
 
-    fn status_from(&self, survey: &Survey, observation: &Observation, parts: StatusParts) -> Self::Status {
+    fn status_from(&self, survey: &Survey, findings: CellFindings, parts: StatusParts) -> Self::Status {
         MultiCellStatus {
             observed_generation: parts.observed_generation,
             conditions: parts.conditions,
             gateway_available: (survey.ready() > 0).into(),
-            topo_server_available: observation.topology,
+            topo_server_available: findings.topology,
             ready_replicas: survey.ready(),
             service_name: self.spec.gateway_name(),
-            certificate: observation.read_secret.clone(),
+            certificate: findings.certificate,
             internal_certificate: parts.internal_certificate,
             rollout: survey.rollout(None),
         }
     }
+}
+
+/// A pod whose pooler is registered in a cell. None if the whole cluster is being deleted. Shards that are being
+/// deleted do not count.
+pub async fn registered_in(cell: &MultiCell, cx: &Context, global: &Access) -> Option<String> {
+    if is_deleted_with_cluster(cell, cx) {
+        return None;
+    }
+    for shard in cx.stores.shards.state() {
+        let belongs = shard.namespace() == cell.namespace()
+            && shard.spec.cluster == cell.spec.cluster
+            && shard.spec.global_topology.root_path == cell.spec.global_topology.root_path;
+        if !belongs || shard.meta().deletion_timestamp.is_some() {
+            continue;
+        }
+        // The topology lists the poolers even if the credentials to ask them are missing.
+        let access = topology::of_shard(&shard, cx).await.unwrap_or_else(|_| global.clone());
+        let roles = cx.topology.roles(&access, &shard.spec).await;
+        let found = roles.members.into_iter().find(|(_, member)| member.id.cell == cell.spec.cell);
+        if let Some((pod, _)) = found {
+            return Some(pod);
+        }
+    }
+    None
+}
+
+/// True if the cluster that controls a cell is gone or being deleted.
+fn is_deleted_with_cluster(cell: &MultiCell, cx: &Context) -> bool {
+    let Some(owner) = cell.owner_references().iter().find(|owner| owner.controller == Some(true)) else {
+        return false;
+    };
+    let cluster = ObjectRef::new(&owner.name).within(cell.namespace_str());
+    let is_living = |cluster: Arc<MultigresCluster>| {
+        cluster.uid().as_ref() == Some(&owner.uid) && cluster.meta().deletion_timestamp.is_none()
+    };
+    !cx.stores.clusters.get(&cluster).is_some_and(is_living)
 }

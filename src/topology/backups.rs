@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use multigres_planner::backup::{Expiry, LONGEST_BACKUP, StoredBackup};
+use multigres_planner::backup::limit::LONGEST_BACKUP;
+use multigres_planner::backup::{Expiry, StoredBackup};
 use tonic::Code;
 
 use super::proto::multigres::backup_metadata::Status;

@@ -13,7 +13,6 @@ use kube::{Client, Config, ResourceExt};
 use multigres_crds::v1alpha1::{MultiShardSpec, Truth};
 use multigres_operator::build::Environment;
 use multigres_operator::client::Clients;
-use multigres_operator::clock::SystemClock;
 use multigres_operator::controllers::{Dependencies, Engine};
 use multigres_operator::election::{self, Election};
 use multigres_operator::leadership::{LeaderTasks, lead};
@@ -103,7 +102,6 @@ pub async fn run_engine(
         fence: election.fence(),
         environment: Environment::default(),
         topology: Arc::new(topology),
-        clock: Arc::new(SystemClock),
         server_clock: clients.server_clock(),
         metrics: Arc::new(Metrics::new()),
         cluster_index: Arc::new(ClusterIndex::default()),

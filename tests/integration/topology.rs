@@ -447,7 +447,7 @@ async fn an_unreachable_pooler_is_named_and_stays_registered() -> anyhow::Result
     assert_eq!((roles.primary, roles.serving_writes), (None, Truth::Unknown));
     assert_eq!(roles.initialized, Truth::Unknown, "one that does not answer may have data");
     assert_eq!(roles.unseen, ["pooler c-0"]);
-    assert_eq!(roles.members["c-0"].id, ours);
+    assert_eq!(Id::from(&roles.members["c-0"].id), ours);
 
     // The leader, which is unknown, may still rely on the pooler's copies of commits.
     let error = Client.remove_pooler(&access, &shard, &ours).await.unwrap_err();

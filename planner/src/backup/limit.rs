@@ -5,9 +5,12 @@ use std::time::Duration;
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::{BackupType, ShardBackup};
 
-use super::plan::since;
 use super::stored::kind;
 
+/// Longest duration of a backup. Multigres v0.1.0 limits the backup itself to 30 minutes, and its verification to 10.
+pub const LONGEST_BACKUP: Duration = Duration::from_mins(45);
+/// Time after which a backup that is interrupted again and again fails.
+pub const GIVE_UP: Duration = Duration::from_hours(6);
 /// Time limit of a backup, including its verification.
 const BACKUP: Duration = Duration::from_mins(30);
 /// Time limit of the verification, which reads the backup again.
@@ -76,6 +79,17 @@ pub fn exceeded(output: &str, took: Duration) -> Option<String> {
 
 fn minutes(time: Duration) -> u64 {
     time.as_secs() / 60
+}
+
+/// Time since a moment. Zero if the moment is in the future, because it comes from the clock of another machine.
+pub(crate) fn since(moment: Timestamp, now: Timestamp) -> Duration {
+    now.duration_since(moment).try_into().unwrap_or_default()
+}
+
+/// True if an incomplete backup has taken so long that it fails. `begun` is the start of its first attempt, or the
+/// creation of its MultigresBackup if there was none.
+pub fn is_overdue(begun: Timestamp, now: Timestamp) -> bool {
+    since(begun, now) > GIVE_UP
 }
 
 #[cfg(test)]

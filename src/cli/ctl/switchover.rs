@@ -1,19 +1,22 @@
 //! `switchover`: moves the primary of a shard, as a drain of its node would.
 
-use std::collections::BTreeSet;
 use std::io::{self, BufRead, IsTerminal, Write};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{EvictParams, ListParams};
+use multigres_crds::names;
 use multigres_crds::v1alpha1::{
     MultiShard, MultiShardStatus, MultigresBackup, PoolType, READY, Truth, Unit, condition,
 };
+use multigres_planner::backup::part::has_ended;
+use multigres_planner::roles::{PoolerState, Role};
+use multigres_planner::shard as planner;
+use multigres_planner::shard::{BackupTask, Pool, Purpose, ShardState, may_go};
 use multigres_webhooks::report::quote;
 
-use super::pods::instances;
 use super::session::{Session, failed};
 use super::shards::{ShardChoice, about};
 use super::target::Target;
@@ -135,7 +138,7 @@ fn step(status: &MultiShardStatus, from: &str) -> String {
     }
 }
 
-/// The pod of the primary, if it can be evicted without risk. The operator has the same conditions for its rollouts.
+/// The pod of the primary, if the planner would let a rollout evict it.
 fn movable<'s>(shard: &'s MultiShard, backups: &[MultigresBackup]) -> anyhow::Result<&'s str> {
     let status = shard.status.clone().unwrap_or_default();
     let ready = condition(&status.conditions, READY);
@@ -147,27 +150,51 @@ fn movable<'s>(shard: &'s MultiShard, backups: &[MultigresBackup]) -> anyhow::Re
     if status.rollout.is_some() {
         bail!("its pods are being replaced; wait until this is over");
     }
-    let is_running = |backup: &MultigresBackup| {
-        let status = backup.status.as_ref();
-        let is_of =
-            (&backup.spec.cluster, &backup.spec.database) == (&shard.spec.cluster, &shard.spec.database);
-        is_of && status.is_some_and(|status| status.start_time.is_some() && !status.has_ended())
-    };
-    if backups.iter().any(is_running) {
-        bail!("a backup is being taken, which a failover would end; wait until it is complete");
-    }
     let primary = shard.status.as_ref().and_then(|status| status.primary.as_deref());
     let primary = primary.context("its primary is not known")?;
-    let others = instances(&shard.spec);
-    let others = others.filter(|(name, pool)| name != primary && pool.type_ == PoolType::Replica);
-    let copies: Vec<&str> = others.map(|(_, pool)| pool.cell.as_str()).collect();
-    let cells: BTreeSet<&str> = copies.iter().copied().collect();
-    if !shard.spec.durability_policy.is_met_by(copies.len(), cells.len()) {
-        bail!(
-            "without its primary, fewer instances would be left than the durability policy needs; add one first"
-        );
-    }
+    may_go(&ready_state(shard, primary, backups), primary, Purpose::Replace)
+        .map_err(|wait| anyhow!("{wait}"))?;
     Ok(primary)
+}
+
+/// The state of a shard that is Ready: all instances that can become primary have joined.
+fn ready_state(shard: &MultiShard, primary: &str, backups: &[MultigresBackup]) -> ShardState {
+    let mut state = ShardState { durability: shard.spec.durability_policy, ..ShardState::default() };
+    (state.roles.primary, state.roles.serving_writes) = (Some(primary.to_owned()), Truth::True);
+    for pool in shard.spec.pools.iter().filter(|pool| pool.type_ == PoolType::Replica) {
+        let (name, set, desired) = (&pool.name, shard.spec.names().pool(&pool.name), pool.replicas);
+        for ordinal in 0..desired {
+            let member = PoolerState {
+                role: Some(Role::Standby),
+                streaming: true,
+                in_cohort: true,
+                ..Default::default()
+            };
+            state.roles.members.insert(names::instance(&set, ordinal), member);
+            state.pods.push(planner::Pod {
+                name: names::instance(&set, ordinal),
+                pool: name.clone(),
+                ordinal,
+                cell: pool.cell.clone(),
+                ready: true,
+                serving: true,
+                ready_for: Duration::MAX,
+                ..planner::Pod::default()
+            });
+        }
+        state.pools.push(Pool { name: name.clone(), set, desired, current: Some(desired), leftover: false });
+    }
+    let of_database = backups.iter().filter(|backup| {
+        (&backup.spec.cluster, &backup.spec.database) == (&shard.spec.cluster, &shard.spec.database)
+    });
+    let parts = of_database
+        .filter_map(|backup| backup.status.as_ref().filter(|status| !status.has_ended()))
+        .flat_map(|status| &status.shards);
+    let mut running = parts.filter(|part| {
+        (&part.table_group, &part.shard) == (&shard.spec.table_group, &shard.spec.shard) && !has_ended(part)
+    });
+    state.backups.task = running.find_map(|part| part.pooler.clone()).map(BackupTask::Take);
+    state
 }
 
 #[cfg(test)]
@@ -176,6 +203,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::cli::ctl::pods::instances;
 
     fn shard(status: &Value) -> MultiShard {
         let cluster =
@@ -225,8 +253,14 @@ mod tests {
         );
         let shard = shard(&sound);
         assert!(movable(&shard, std::slice::from_ref(&backup)).is_ok(), "it has not started");
-        backup.status = Some(serde_json::from_value(json!({ "startTime": "2026-11-30T02:00:00Z" })).unwrap());
-        assert!(movable(&shard, std::slice::from_ref(&backup)).unwrap_err().to_string().contains("backup"));
+        let part = json!({ "tableGroup": "default", "shard": "0-inf", "jobId": "j", "pooler": "a-1" });
+        backup.status = Some(serde_json::from_value(json!({ "shards": [part] })).unwrap());
+        assert!(
+            movable(&shard, std::slice::from_ref(&backup))
+                .unwrap_err()
+                .to_string()
+                .contains("pod a-1 takes a backup")
+        );
 
         let mut small = shard;
         small.spec.pools.truncate(1);

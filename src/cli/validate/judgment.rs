@@ -8,21 +8,19 @@ use kube::Resource;
 use multigres_crds::kind::Kind;
 use multigres_crds::v1alpha1::{MultigresBackup, MultigresCluster};
 use multigres_crds::with_child_type;
-use multigres_webhooks::defaulting;
-use multigres_webhooks::document;
 use multigres_webhooks::document::schema::{Schema, Strictness, UNKNOWN_FIELD};
 use multigres_webhooks::engine::child::ChildObject;
 use multigres_webhooks::fast::json;
-use multigres_webhooks::judge;
 use multigres_webhooks::knowledge::lookup::{Known, Lookup};
 use multigres_webhooks::report::{self, Cause, Reason, Report};
+use multigres_webhooks::{defaulting, document, judge};
 use serde::Serialize;
 use serde_json::Value;
 
 use super::{metadata, rules};
 use crate::build::Environment;
 use crate::cli::documents::{Document, File, Unusable};
-use crate::clock::{Clock, SystemClock};
+use crate::clock::time_of_day;
 use crate::impact::ImpactCalculator;
 use crate::yaml::source::Span;
 
@@ -295,7 +293,7 @@ struct OnlyTime;
 
 impl Lookup for OnlyTime {
     fn now(&self) -> Known<Timestamp> {
-        Known::Yes(SystemClock.now().0)
+        Known::Yes(time_of_day())
     }
 }
 

@@ -62,9 +62,9 @@ pub async fn finalize<K: Child>(child: &K, cx: &Context) -> Finalization {
     if !has_finalizer(child) {
         return Finalization::Done;
     }
-    let uid = child.uid_str();
-    let is_first = cx.pending_deletions.is_first(uid);
-    let waited = cx.pending_deletions.waited(uid);
+    let (uid, now) = (child.uid_str(), cx.clock.moment());
+    let is_first = !cx.children.deletions.contains(uid);
+    let waited = now.since(*cx.children.deletions.lock().entry(uid.to_owned()).or_insert(now));
     if let Err(trouble) = remove_record(child, cx).await {
         if waited <= RECORD_TIMEOUT {
             let trouble = explain_wait(child, &trouble);

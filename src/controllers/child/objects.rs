@@ -2,12 +2,13 @@
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::Resource;
-use kube::api::ApiResource;
+use kube::api::{ApiResource, Patch};
 use multigres_crds::labels::{self, Component};
+use serde_json::json;
 
 use super::volumes;
-use super::wanted::ChildPlan;
-use crate::apply::{Applied, ApplyError, Outcome, OwnerReference};
+use super::wanted::Wanted;
+use crate::apply::{Applied, ApplyError, Outcome, OwnerReference, patch_params};
 use crate::build::Manifest;
 use crate::controllers::context::Context;
 use crate::events::EventReason;
@@ -83,7 +84,7 @@ where
         }
     }
     // The Event of a cluster already announces its new children.
-    if created > 0 && !(created == total && cx.statuses.is_new_child(owner)) {
+    if created > 0 && !(created == total && cx.runtime.statuses.is_new_child(owner)) {
         let (about, note) = (owner.object_ref(&()), format!("Created {created} of {total} objects"));
         if created == total {
             cx.events.once(&about, EventReason::Created, note).await;
@@ -123,9 +124,9 @@ where
 }
 
 /// Deletes the objects that an owner controls but no longer wants.
-pub async fn prune_objects(cx: &Context, plan: &ChildPlan, uid: &str) -> Vec<Trouble> {
+pub async fn prune_objects(cx: &Context, wanted: &Wanted, uid: &str) -> Vec<Trouble> {
     let mut troubles = Vec::new();
-    let wanted = plan.wanted();
+    let wanted = wanted.keys();
     cx.applier.keep_only(uid, &wanted);
     for (key, observed) in cx.objects.controlled_by(uid) {
         if wanted.contains(&key) || observed.deleting {
@@ -140,6 +141,15 @@ pub async fn prune_objects(cx: &Context, plan: &ChildPlan, uid: &str) -> Vec<Tro
         }
     }
     troubles
+}
+
+/// Removes an owner from an object, so that another one can take it over.
+pub async fn remove_owner<K>(cx: &Context, key: &ObjectKey, owner: &str) -> kube::Result<()>
+where
+    K: Resource<DynamicType = ()>,
+{
+    let patch = json!({"metadata": {"ownerReferences": [{"$patch": "delete", "uid": owner}]}});
+    cx.api::<K>(&key.namespace).patch(&key.name, &patch_params(), &Patch::Strategic(patch)).await.map(drop)
 }
 
 /// All kinds that are watched for the children, with their label selectors.

@@ -1,104 +1,100 @@
-//! Reconciles a child of any kind: build, plan, apply, prune, observe, write the status.
+//! Reconciles a child of any kind: builds its objects, runs the pass of its kind, and writes the status.
 
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::ReadSecret;
 use multigres_planner::Reason;
 
 use super::finalizer::{self, Finalization};
 use super::objects::{Application, apply, prune_objects};
 use super::roots::{self, Standing};
-use super::wanted::ChildPlan;
-use super::{Child, Observation, Prepared, StatusParts, startup_secrets};
-use crate::apply::OwnerReference;
+use super::wanted::Wanted;
+use super::{Child, Report, StatusParts, startup_secrets};
 use crate::build::Manifest;
 use crate::controllers::context::{Context, Error};
 use crate::controllers::runtime::controller::Controlled;
 use crate::controllers::runtime::intervals::cache_poll;
-use crate::controllers::shard::drill;
 use crate::events::EventReason;
-use crate::observe::ObjectKey;
 use crate::status::{Circumstances, ConditionState, Survey, Trouble, child_conditions, conditions};
 use crate::topology::RecordWrite;
 
 impl<K: Child> Controlled for K {
     async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
-        reconcile(self, cx).await
+        reconcile(self.as_ref(), &cx).await
     }
 }
 
-/// Reconciles a child: its objects, its topology record, its pods, and finally its status.
-async fn reconcile<K: Child>(child: Arc<K>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
-    let uid = child.uid_str();
-    if child.meta().deletion_timestamp.is_some() {
-        // Garbage collection deletes the objects, also without the operator.
-        return finalize(child.as_ref(), &cx).await;
-    }
-    let manifests = child.build(&cx.environment);
-    let (plan, application) = if child.paused() {
-        (ChildPlan::unrestricted(&manifests), Application::default())
-    } else {
-        let standing = roots::claim(child.as_ref(), &cx).await;
-        let mut plan = child.plan(&cx, &manifests).await;
-        if let Standing::Stopped(_) = standing {
-            plan.hold_new_pods(|key| cx.objects.get(key));
+/// The objects of a child during a reconciliation.
+pub struct Pass<'a> {
+    /// The manifests as they were built.
+    pub built: &'a [Manifest],
+    /// The objects to apply. The pass of a kind may restrict them first.
+    pub wanted: Wanted,
+    /// The result so far.
+    pub result: Application,
+    standing: Standing,
+}
+
+impl Pass<'_> {
+    /// Applies the wanted objects, deletes the others, and writes the topology record, unless the child is paused. If
+    /// one object fails, the others are still applied.
+    pub async fn apply<K: Child>(&mut self, child: &K, cx: &Context) {
+        if child.paused() {
+            return;
         }
-        let application = reconcile_objects(child.as_ref(), &cx, &plan, standing).await;
-        (plan, application)
-    };
-    let Application { troubles, immutable, uncached, .. } = application;
+        if let Standing::Stopped(_) = self.standing {
+            self.wanted.hold_new_pods(|key| cx.objects.get(key));
+        }
+        let mut troubles = mem::take(&mut self.result.troubles);
+        self.result = apply(child, cx, &self.wanted.manifests).await;
+        troubles.append(&mut self.result.troubles);
+        troubles.extend(prune_objects(cx, &self.wanted, child.uid_str()).await);
+        match &self.standing {
+            Standing::Owner => troubles.extend(ensure_record(child, cx).await),
+            Standing::Unverified(trouble) => troubles.push(trouble.clone()),
+            Standing::Stopped(trouble) => troubles.insert(0, trouble.clone()),
+        }
+        self.result.troubles = troubles;
+    }
+
+    /// True if an object that creates or protects pods differs from the spec. No planned step is taken then.
+    pub fn has_failed(&self) -> bool {
+        const KINDS: [&str; 4] = ["StatefulSet", "ConfigMap", "PersistentVolumeClaim", "PodDisruptionBudget"];
+        self.result.failed.iter().any(|key| KINDS.contains(&key.kind.as_str()))
+    }
+}
+
+async fn reconcile<K: Child>(child: &K, cx: &Context) -> Result<Option<Duration>, Error> {
+    if child.meta().deletion_timestamp.is_some() {
+        return finalize(child, cx).await;
+    }
+    let built = child.build(&cx.environment);
+    let standing = if child.paused() { Standing::Owner } else { roots::claim(child, cx).await };
+    let mut pass =
+        Pass { built: &built, wanted: Wanted::all(&built), result: Application::default(), standing };
+    let (findings, mut report) = child.pass(cx, &mut pass).await;
+    let Application { troubles, immutable, uncached, .. } = pass.result;
     // Others may write the objects of a paused child, so the cache may never show the operator's last write.
     let mut survey =
-        Survey::of(&manifests, |key| if child.paused() { cx.objects.get(key) } else { cx.observed(key) });
+        Survey::of(&built, |key| if child.paused() { cx.objects.get(key) } else { cx.observed(key) });
     survey.missing.retain(|key| !uncached.contains(key));
-    let mut observation = child.observe(&cx, &plan).await;
-    startup_secrets::observe_internal(child.as_ref(), &cx, &mut observation).await;
-    let poll = observation.next_poll;
-    let status_delay = write_status(child.as_ref(), &cx, &survey, observation, &troubles, &immutable).await?;
+    let certificate = startup_secrets::internal_certificate(child, cx, &mut report).await;
+    if let Some(field) = immutable.first() {
+        let message = format!("{field} cannot be changed in place, so it keeps its value.");
+        report.conditions.push(ConditionState::new("ImmutableField", true, Reason::ImmutableField, message));
+    }
+    // If two problems have the same reason, the observed one has more details.
+    let is_seen = |trouble: &&Trouble| report.troubles.iter().any(|seen| seen.reason == trouble.reason);
+    report.troubles =
+        troubles.iter().filter(|trouble| !is_seen(trouble)).chain(&report.troubles).cloned().collect();
+    let poll = report.next_poll;
+    let status_delay = write_status(child, cx, &survey, findings, report, certificate).await?;
     let next_poll = [poll, status_delay, cache_poll(&uncached)].into_iter().flatten().min();
-    Ok(Some(cx.next_reconciliation(K::KIND, uid, &troubles, next_poll)))
-}
-
-/// Reconciles the objects of a child. If one fails, only the objects that depend on it are held back.
-async fn reconcile_objects<K: Child>(
-    child: &K,
-    cx: &Context,
-    plan: &ChildPlan,
-    standing: Standing,
-) -> Application {
-    let owner = OwnerReference::to(child);
-    let Prepared { mut troubles, may_start, may_replace } = child.prepare(cx, &owner).await;
-    let may_be_applied = |manifest: &&Manifest| may_start || !holds_data(manifest);
-    let mut application = apply(child, cx, plan.manifests.iter().filter(may_be_applied)).await;
-    troubles.append(&mut application.troubles);
-    // A drill that cannot start must not block anything else.
-    if !plan.drill.is_empty() {
-        let attempt = apply(child, cx, &plan.drill).await;
-        drill::note_attempt(child, cx, &attempt.troubles).await;
-    }
-    troubles.extend(prune_objects(cx, plan, &owner.uid).await);
-    match standing {
-        Standing::Owner => troubles.extend(ensure_record(child, cx).await),
-        Standing::Unverified(trouble) => troubles.push(trouble),
-        Standing::Stopped(trouble) => troubles.insert(0, trouble),
-    }
-    if may_start && may_replace && !application.failed.iter().any(makes_pods) {
-        troubles.extend(child.execute_step(cx, plan).await.err());
-    }
-    Application { troubles, ..application }
-}
-
-/// True for volumes and for objects that create them. A volume without a password would look as if the password of
-/// its data was lost.
-fn holds_data(manifest: &Manifest) -> bool {
-    ["StatefulSet", "PersistentVolumeClaim"].contains(&manifest.resource.kind.as_str())
-}
-
-/// True if an object creates or protects pods. No pod is replaced while such an object differs from the spec.
-fn makes_pods(key: &ObjectKey) -> bool {
-    ["StatefulSet", "ConfigMap", "PersistentVolumeClaim", "PodDisruptionBudget"].contains(&key.kind.as_str())
+    Ok(Some(cx.next_reconciliation(K::KIND, child.uid_str(), &troubles, next_poll)))
 }
 
 /// Removes the topology record and the finalizer of a child that is being deleted. Garbage collection deletes its
@@ -110,7 +106,8 @@ async fn finalize<K: Child>(child: &K, cx: &Context) -> Result<Option<Duration>,
         Finalization::Waits(trouble) => {
             let manifests = child.build(&cx.environment);
             let survey = Survey::of(&manifests, |key| cx.objects.get(key));
-            write_status(child, cx, &survey, Observation::default(), &[trouble], &[]).await?;
+            let report = Report { troubles: vec![trouble], ..Report::default() };
+            write_status(child, cx, &survey, K::Findings::default(), report, None).await?;
             Ok(Some(finalizer::RETRY_INTERVAL))
         }
     }
@@ -136,31 +133,16 @@ async fn write_status<K: Child>(
     child: &K,
     cx: &Context,
     survey: &Survey,
-    observation: Observation,
-    troubles: &[Trouble],
-    immutable: &[String],
+    findings: K::Findings,
+    Report { troubles, requirements, awaits, conditions: others, .. }: Report,
+    internal_certificate: Option<ReadSecret>,
 ) -> Result<Option<Duration>, Error> {
-    // If two problems have the same reason, the observed one has more details.
-    let is_seen = |trouble: &&Trouble| observation.troubles.iter().any(|seen| seen.reason == trouble.reason);
-    let others = troubles.iter().filter(|trouble| !is_seen(trouble));
-    let circumstances = Circumstances {
-        troubles: others.chain(&observation.troubles).cloned().collect(),
-        requirements: observation.requirements.clone(),
-        awaits: observation.awaits.clone(),
-        paused: child.paused(),
-    };
-    let mut current = child_conditions(survey, &circumstances);
-    current.extend(observation.conditions.iter().cloned());
-    if let Some(field) = immutable.first() {
-        let message = format!("{field} cannot be changed in place, so it keeps its value.");
-        current.push(ConditionState::new("ImmutableField", true, Reason::ImmutableField, message));
-    }
-    let generation = child.meta().generation;
-    let parts = StatusParts {
-        observed_generation: generation,
-        conditions: conditions(child.conditions(), generation, &cx.clock.now(), current),
-        internal_certificate: observation.internal_certificate.clone(),
-    };
-    let status = child.status_from(survey, &observation, parts);
-    cx.write_status(child, child.status(), &status).await
+    let waiting_for = awaits.as_ref().map(|(_, why)| why.clone());
+    let mut current =
+        child_conditions(survey, &Circumstances { troubles, requirements, awaits, paused: child.paused() });
+    current.extend(others);
+    let observed_generation = child.meta().generation;
+    let conditions = conditions(child.conditions(), observed_generation, &cx.clock.now(), current);
+    let parts = StatusParts { observed_generation, conditions, internal_certificate, waiting_for };
+    cx.write_status(child, child.status(), &child.status_from(survey, findings, parts)).await
 }

@@ -7,16 +7,16 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::Resource;
-use kube::api::{Api, Patch};
+use kube::api::Api;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
 use rand::Rng;
 use rand::distr::Alphanumeric;
-use serde_json::json;
 
+use super::objects::remove_owner;
 use crate::api_error;
-use crate::apply::{Applied, ApplyError, Cached, OwnerReference, patch_params};
+use crate::apply::{Applied, ApplyError, Cached, OwnerReference};
 use crate::build::Manifest;
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
@@ -77,13 +77,9 @@ pub async fn publish(shard: &MultiShard, cx: &Context, manifest: &Manifest) -> O
     if let Some(former) = cx.objects.get(&manifest.key()).and_then(|seen| seen.owner)
         && former.uid != shard.uid_str()
         && other_shards(shard, cx).iter().any(|other| former.uid == other.uid_str() && has_stopped(other))
+        && let Err(error) = remove_owner::<Secret>(cx, &manifest.key(), &former.uid).await
     {
-        let patch =
-            json!({"metadata": {"ownerReferences": [{"$patch": "delete", "uid": former.uid.as_str()}]}});
-        let api: Api<Secret> = Api::namespaced(cx.client.clone(), shard.namespace_str());
-        if let Err(error) = api.patch(&manifest.name, &patch_params(), &Patch::Strategic(patch)).await {
-            return Some(unreadable(&manifest.name, &error));
-        }
+        return Some(unreadable(&manifest.name, &error));
     }
     ensure_manifest(cx, &OwnerReference::to(shard), manifest).await
 }

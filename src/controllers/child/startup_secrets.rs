@@ -14,10 +14,9 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, MultiCell, MultiShard, ReadSecret};
 use multigres_planner::Reason;
 use multigres_planner::logins::secret_digest;
-use tokio::time::Instant;
 
 use self::memory::{ReadSecrets, Reading};
-use super::{Child, Observation, secrets};
+use super::{Child, Report, secrets};
 use crate::controllers::context::Context;
 use crate::controllers::runtime::intervals::FAST_POLL_INTERVAL;
 use crate::events::EventReason;
@@ -48,7 +47,7 @@ pub async fn certificate(cell: &MultiCell, cx: &Context) -> (Option<ReadSecret>,
     let event =
         (EventReason::CertificateRenewed, "gateways are replaced, so that clients see the new certificate");
     let reading =
-        check(cell, cx, &cx.read_secrets, &tls.secret_ref.name, before, event, of_certificate).await;
+        check(cell, cx, &cx.children.read_secrets, &tls.secret_ref.name, before, event, of_certificate).await;
     let now = SystemTime::from(cx.clock.now().0);
     let ending = reading.as_ref().filter(|reading| reading.warns_from.is_some_and(|from| from <= now));
     let expiring = ending.and_then(|reading| expiring(&reading.secret));
@@ -64,13 +63,17 @@ pub async fn bucket_credentials(shard: &MultiShard, cx: &Context) -> Option<Read
         EventReason::CredentialsChanged,
         "instances are replaced one at a time, so that backups use the new credentials",
     );
-    let reading = check(shard, cx, &cx.read_secrets, &secret.name, before, event, of_bucket).await;
+    let reading = check(shard, cx, &cx.children.read_secrets, &secret.name, before, event, of_bucket).await;
     reading.map(|reading| reading.secret).or_else(|| before.cloned())
 }
 
-/// Adds the Secret with the certificate that the components of the cluster present to each other. When it has
-/// changed, the pods are about to be replaced.
-pub async fn observe_internal<K: Child>(child: &K, cx: &Context, observation: &mut Observation) {
+/// The Secret with the certificate that the components of the cluster present to each other. When it has
+/// changed, reports that the pods are about to be replaced.
+pub async fn internal_certificate<K: Child>(
+    child: &K,
+    cx: &Context,
+    report: &mut Report,
+) -> Option<ReadSecret> {
     let before = child.internal_certificate();
     let secret = child.pods().internal_tls_secret_ref.as_ref().filter(|_| !child.paused());
     let reading = match secret {
@@ -79,18 +82,19 @@ pub async fn observe_internal<K: Child>(child: &K, cx: &Context, observation: &m
                 EventReason::CertificateRenewed,
                 "pods are replaced, so that they present the new certificate",
             );
-            check(child, cx, &cx.internal_secrets, &secret.name, before, event, of_components).await
+            check(child, cx, &cx.children.internal_secrets, &secret.name, before, event, of_components).await
         }
         None => None,
     };
-    observation.internal_certificate = reading.map(|reading| reading.secret).or_else(|| before.cloned());
+    let certificate = reading.map(|reading| reading.secret).or_else(|| before.cloned());
     let renewed = |secret: Option<&ReadSecret>| secret.and_then(|secret| secret.renewed.clone());
-    if renewed(observation.internal_certificate.as_ref()) != renewed(before) {
+    if renewed(certificate.as_ref()) != renewed(before) {
         // Writing the status triggers no reconciliation, but the next one replaces pods according to it.
-        observation.next_poll = Some(FAST_POLL_INTERVAL);
+        report.next_poll = Some(FAST_POLL_INTERVAL);
         let message = "pods will be replaced, because their certificate was renewed".to_owned();
-        observation.awaits = observation.awaits.take().or(Some((Reason::RollingOut, message)));
+        report.awaits = report.awaits.take().or(Some((Reason::RollingOut, message)));
     }
+    certificate
 }
 
 /// Digest of the data that components read from the Secret with their certificate.
@@ -115,7 +119,7 @@ async fn check<K: Resource<DynamicType = ()>>(
         cx.objects.get(&ObjectKey::new("Secret", object.namespace_str(), name)).map(|seen| seen.content);
     if let Some((at, known)) = &known
         && known.version == version
-        && at.elapsed() < SECRET_INTERVAL
+        && cx.clock.moment().since(*at) < SECRET_INTERVAL
     {
         return Some(known.following(before));
     }
@@ -125,7 +129,7 @@ async fn check<K: Resource<DynamicType = ()>>(
         // The pods still use the previous certificate, whose expiry still matters.
         return known.map(|(_, known)| known.following(before));
     };
-    memory.0.insert(uid, (Instant::now(), Reading { version, ..reading.clone() }));
+    memory.0.insert(uid, (cx.clock.moment(), Reading { version, ..reading.clone() }));
     let reading = reading.following(before);
     if reading.secret.renewed.as_ref() != before.and_then(|before| before.renewed.as_ref()) {
         let note = format!("Secret {name} was changed: {effect}");

@@ -1,5 +1,7 @@
 //! Connects a child to its topology: reads the credentials, and translates errors into conditions.
 
+pub(super) mod credentials;
+
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
@@ -12,7 +14,7 @@ use super::tenant::{self, InCluster};
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
-use crate::topology::{Access, ClientCredentials, ComponentTls, Error, Id};
+use crate::topology::{Access, ClientCredentials, ComponentTls, Error};
 
 /// Access to a topology that an object uses.
 pub async fn access(
@@ -98,18 +100,18 @@ fn out_of_space(address: &str) -> Trouble {
 async fn secret(cx: &Context, object: &impl Resource, name: &str) -> Result<Secret, Trouble> {
     let Some(seen) = cx.objects.get(&ObjectKey::new("Secret", object.namespace_str(), name)) else {
         let cluster = cluster_uid(object);
-        if let Some(recent) = cx.user_secrets.get(cluster, name) {
+        if let Some(recent) = cx.children.user_secrets.get(cluster, name, cx.clock.moment()) {
             return recent;
         }
         let result = read(cx, object, name).await;
-        cx.user_secrets.record(cluster, name, &result);
+        cx.children.user_secrets.record(cluster, name, &result, cx.clock.moment());
         return result;
     };
-    if let Some(known) = cx.credential_secrets.get(&seen) {
+    if let Some(known) = cx.children.credential_secrets.get(&seen) {
         return Ok(known);
     }
     let secret = read(cx, object, name).await?;
-    cx.credential_secrets.record(&secret);
+    cx.children.credential_secrets.record(&secret);
     Ok(secret)
 }
 
@@ -121,7 +123,7 @@ async fn read(cx: &Context, object: &impl Resource, name: &str) -> Result<Secret
 
 /// Lets the Secrets of users be read again, because a server that does not answer may have new certificates.
 pub fn forget_credentials(cx: &Context, object: &impl Resource) {
-    cx.user_secrets.forget(cluster_uid(object));
+    cx.children.user_secrets.forget(cluster_uid(object));
 }
 
 /// The uid of the cluster that controls an object, or that of the object itself.
@@ -143,12 +145,6 @@ pub async fn execute(
         }
         result => written(result),
     }
-}
-
-/// Removes a pooler from the cohort of a shard, so that its primary no longer counts the copies of this pooler.
-pub async fn remove_from_cohort(shard: &MultiShard, cx: &Context, pooler: &Id) -> Result<(), Trouble> {
-    let access = of_shard(shard, cx).await?;
-    cx.topology.remove_from_cohort(&access, &shard.spec, pooler).await.map_err(|error| trouble(&error))
 }
 
 /// Converts the result of a write. Without a topology client, nothing is written, and this is not a problem.

@@ -15,6 +15,7 @@ use multigres_crds::labels::{self, Labels};
 use multigres_crds::quantity::Quantity;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
+use multigres_planner::shard::Growth;
 use serde_json::json;
 
 use crate::api_error;
@@ -118,8 +119,8 @@ async fn grow_set(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
     }
 }
 
-/// Reason and message while a volume of the shard has not reached its size.
-pub fn growing(shard: &MultiShard, cx: &Context) -> Option<(Reason, String)> {
+/// A volume of the shard that has not reached its size.
+pub fn growing(shard: &MultiShard, cx: &Context) -> Option<Growth> {
     of_shard(shard, cx).iter().find_map(|(key, claim)| {
         let template = match claim.labels.get(labels::POOL) {
             Some(pool) => {
@@ -129,8 +130,10 @@ pub fn growing(shard: &MultiShard, cx: &Context) -> Option<(Reason, String)> {
         };
         let wanted = template.resources.requests.storage.as_ref()?;
         let capacity = capacity(claim)?;
-        (capacity.value() < wanted.value()).then(|| {
-            (Reason::AwaitingVolumeGrowth, format!("volume {} has {} of {}", key.name, capacity.0, wanted.0))
+        (capacity.value() < wanted.value()).then(|| Growth {
+            volume: key.name.to_string(),
+            size: capacity.0.to_string(),
+            wanted: wanted.0.to_string(),
         })
     })
 }

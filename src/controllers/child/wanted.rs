@@ -1,56 +1,32 @@
-//! The plan of a child: which objects may be applied now, and the next step.
-
-use multigres_planner::Reason;
+//! The objects that a child wants now.
 
 use crate::build::Manifest;
-use crate::controllers::topo_server::observation::EtcdObservation;
 use crate::observe::{ObjectKey, Observed};
-use crate::rollout::{RolloutPlan, RolloutStep};
-use crate::status::{ConditionState, Trouble};
-use crate::topology::Roles;
 
-/// The objects of a child that may be applied now, and the next step.
-#[derive(Clone, Debug, Default)]
-pub struct ChildPlan {
-    /// The result of the rollout planner.
-    pub rollout: RolloutPlan,
+/// The objects that a child wants now. Its other objects are deleted.
+#[derive(Clone, Debug)]
+pub struct Wanted {
     /// Manifests to apply.
     pub manifests: Vec<Manifest>,
-    /// Objects of a drill. If they cannot be applied, nothing else is affected.
-    pub drill: Vec<Manifest>,
-    /// Objects that are no longer wanted but still needed.
+    /// Objects that stay as they are.
     pub kept: Vec<ObjectKey>,
-    /// The roles, if the topology was asked.
-    pub roles: Option<Roles>,
-    /// True if all pods match their templates, and none must be replaced or removed.
-    pub is_settled: bool,
-    /// Containers whose image was changed by the platform when they were created.
-    pub rewritten: Vec<String>,
-    /// State of the shard's restore, if there is one.
-    pub restore: RestoreReport,
-    /// The observed state of etcd, for a TopoServer.
-    pub etcd: EtcdObservation,
 }
 
-/// State of a shard's restore.
-#[derive(Clone, Debug, Default)]
-pub struct RestoreReport {
-    /// The condition `Restored`.
-    pub condition: Option<ConditionState>,
-    /// Reason why there are no pods yet.
-    pub trouble: Option<Trouble>,
-}
-
-impl ChildPlan {
-    /// A plan that applies all manifests as they were built.
-    pub fn unrestricted(manifests: &[Manifest]) -> Self {
-        Self { manifests: manifests.to_vec(), ..Self::default() }
+impl Wanted {
+    /// All manifests as they were built.
+    pub fn all(manifests: &[Manifest]) -> Self {
+        Self { manifests: manifests.to_vec(), kept: Vec::new() }
     }
 
-    /// The objects that must exist.
-    pub fn wanted(&self) -> Vec<ObjectKey> {
-        let manifests = self.manifests.iter().chain(&self.drill);
-        manifests.map(Manifest::key).chain(self.kept.iter().cloned()).collect()
+    /// The objects that are not deleted.
+    pub fn keys(&self) -> Vec<ObjectKey> {
+        self.manifests.iter().map(Manifest::key).chain(self.kept.iter().cloned()).collect()
+    }
+
+    /// Neither applies nor deletes the objects of some kinds.
+    pub fn hold(&mut self, kinds: &[&str]) {
+        let held = self.manifests.extract_if(.., |manifest| kinds.contains(&manifest.resource.kind.as_str()));
+        self.kept.extend(held.map(|manifest| manifest.key()));
     }
 
     /// Leaves out whatever would add a pod or a volume. Pods that exist are still updated and replaced.
@@ -77,24 +53,6 @@ impl ChildPlan {
             true
         });
     }
-
-    /// Reason and message of the pending work.
-    pub fn awaits(&self) -> Option<(Reason, String)> {
-        let wait = self.rollout.wait.as_ref().map(|wait| (wait.reason, wait.message.clone()));
-        let under_way = || match self.rollout.step.as_ref()? {
-            RolloutStep::Evict { pod, why, .. } => {
-                Some((Reason::RollingOut, format!("pod {pod} is being evicted: {why}")))
-            }
-            RolloutStep::Delete { pod, why, .. } => {
-                Some((Reason::RollingOut, format!("pod {pod} is being deleted: {why}")))
-            }
-            RolloutStep::RemoveFromCohort { pod, why } => {
-                Some((Reason::ScalingDown, format!("pod {pod} is being removed from the cohort: {why}")))
-            }
-            RolloutStep::Remove { why, .. } => Some((Reason::ScalingDown, why.clone())),
-        };
-        wait.or_else(under_way)
-    }
 }
 
 /// The objects of a Job that must be created: its volume and the Job itself, or only the volume if it could not be
@@ -120,15 +78,15 @@ mod tests {
         let shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
         let manifests = shard.build(&Environment::default());
         for (existing, expected) in [(None, &[][..]), (Some(0), &[0, 0, 0]), (Some(2), &[1, 1, 1])] {
-            let mut plan = ChildPlan::unrestricted(&manifests);
+            let mut wanted = Wanted::all(&manifests);
             let set = |replicas| json!({"kind": "StatefulSet", "spec": {"replicas": replicas}});
-            plan.hold_new_pods(|_| existing.map(|replicas: i32| Observed::project(&set(replicas))));
-            assert_eq!(plan.manifests.iter().filter_map(Manifest::replicas).collect::<Vec<_>>(), expected);
-            assert_eq!(plan.wanted().len(), manifests.len());
+            wanted.hold_new_pods(|_| existing.map(|replicas: i32| Observed::project(&set(replicas))));
+            assert_eq!(wanted.manifests.iter().filter_map(Manifest::replicas).collect::<Vec<_>>(), expected);
+            assert_eq!(wanted.keys().len(), manifests.len());
         }
-        let mut plan = ChildPlan::unrestricted(&manifests);
-        plan.hold_new_pods(|key| (key.kind == "Pod").then(|| Observed::project(&json!({"kind": "Pod"}))));
-        assert_eq!(plan.manifests.iter().filter_map(Manifest::replicas).collect::<Vec<_>>(), [1, 1, 1]);
+        let mut wanted = Wanted::all(&manifests);
+        wanted.hold_new_pods(|key| (key.kind == "Pod").then(|| Observed::project(&json!({"kind": "Pod"}))));
+        assert_eq!(wanted.manifests.iter().filter_map(Manifest::replicas).collect::<Vec<_>>(), [1, 1, 1]);
     }
 
     #[test]

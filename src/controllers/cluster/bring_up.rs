@@ -84,7 +84,7 @@ async fn limit(
     shards: &[&MultiShard],
 ) -> Option<Duration> {
     let live = find(&cx.stores.orch, Some(desired));
-    if live.as_ref().is_some_and(|live| cx.bring_ups.has_ended(live.uid_str())) {
+    if live.as_ref().is_some_and(|live| cx.clusters.bring_ups.contains(live.uid_str())) {
         return None;
     }
     let managed = resolve::section_is_managed(&cluster.spec, ChildKind::MultiShard);
@@ -95,7 +95,8 @@ async fn limit(
             BRING_UP_TIMEOUT.saturating_sub(seen.age.unwrap_or_default()).max(Duration::from_secs(1)),
         );
     }
-    if live.is_some_and(|live| live.spec.bring_up_cell.is_some() && cx.bring_ups.end(live.uid_str())) {
+    let ends = |live: MultiOrch| cx.clusters.bring_ups.insert(live.uid_str(), ()).is_none();
+    if live.filter(|live| live.spec.bring_up_cell.is_some()).is_some_and(ends) {
         let why =
             if seen.joined { "all instances have joined" } else { "not all instances have joined in time" };
         let of = desired.spec.unit.as_ref().map(|unit| format!(" of {unit}")).unwrap_or_default();

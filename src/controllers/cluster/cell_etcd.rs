@@ -11,7 +11,7 @@ use multigres_planner::Reason;
 
 use crate::controllers::child::topology;
 use crate::controllers::context::Context;
-use crate::controllers::shard::rollout;
+use crate::controllers::stateless::registered_in;
 use crate::status::Trouble;
 use crate::topology::Error;
 
@@ -37,7 +37,7 @@ pub async fn prepare(cluster: &MultigresCluster, cx: &Context, cell: &str) -> Re
     for other in cells.filter(|other| templates.first().is_some_and(|first| first.name == other.spec.cell)) {
         let removed = MultiCell { spec: MultiCellSpec { cell: cell.to_owned(), ..other.spec }, ..other };
         let root = topology::access(cx, cluster, &removed.spec.global_topology).await?;
-        if let Some(pod) = rollout::registered_in(&removed, cx, &root).await {
+        if let Some(pod) = registered_in(&removed, cx, &root).await {
             return topology::written(Err(Error::InUse { pod, cell: cell.to_owned() }));
         }
     }

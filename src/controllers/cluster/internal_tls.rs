@@ -30,24 +30,23 @@ pub async fn ensure(cluster: &MultigresCluster, cx: &Context) -> Result<(), Trou
     let keys = names.each_ref().map(|name| ObjectKey::new("Secret", namespace, name));
     let intervals = keys.each_ref().map(|key| certificates::interval(cx, &owner, key));
     let peers = build::all_peers(cluster, &cx.environment);
+    let (now, time) = (cx.clock.moment(), SystemTime::from(cx.clock.now().0));
+    let (known, checked) = cx.clusters.with(cluster, |known| known.internal_tls.clone()).unzip();
+    let known = known.unwrap_or_default();
     // A valid certificate lacks the names of an etcd that a cell has just got.
-    let stays = |known: PeerSecrets| {
-        peers.renew_apart(&known, false, SystemTime::now()).is_ok_and(|next| next == known)
-    };
-    if cx.certificates.were_valid(&owner.uid, intervals[0].min(intervals[1]))
-        && cx.internal_tls.get(&owner.uid).is_some_and(stays)
-    {
+    let stays = || peers.renew_apart(&known, false, time).is_ok_and(|next| next == known);
+    if !now.is_due(checked, intervals[0].min(intervals[1])) && stays() {
         return Ok(());
     }
-    let stored = stored(cluster, cx, &names).await?;
+    let stored = stored(cluster, cx, &names, known).await?;
     let note = |secrets: &PeerSecrets| {
         if let Some(expiry) = peers.expiry(&secrets.shared) {
-            cx.internal_expiry.insert(&owner.uid, expiry);
+            cx.clusters.certificate_expiry.insert(&owner.uid, expiry);
         }
     };
     note(&stored);
     certificates::check_clock(cx)?;
-    let renewed = peers.renew_apart(&stored, has_started(cluster, cx, &stored), SystemTime::now());
+    let renewed = peers.renew_apart(&stored, has_started(cluster, cx, &stored), time);
     let renewed = renewed.map_err(|error| {
         Trouble::passing(Reason::SecretUnavailable, format!("Secret {}: {error}", names[0]))
     })?;
@@ -61,8 +60,7 @@ pub async fn ensure(cluster: &MultigresCluster, cx: &Context) -> Result<(), Trou
     if renewed != stored {
         tracing::info!(secret = names[1], "wrote the certificate of the components");
     }
-    cx.internal_tls.insert(&owner.uid, renewed);
-    cx.certificates.record_valid(&owner.uid);
+    cx.clusters.with(cluster, |known| known.internal_tls = Some((renewed, now)));
     Ok(())
 }
 
@@ -77,8 +75,8 @@ async fn stored(
     cluster: &MultigresCluster,
     cx: &Context,
     [authority, shared]: &[String; 2],
+    known: PeerSecrets,
 ) -> Result<PeerSecrets, Trouble> {
-    let known = cx.internal_tls.get(cluster.uid_str()).unwrap_or_default();
     let authority = secrets::read(cluster, cx, authority).await?;
     let shared = secrets::read(cluster, cx, shared).await?;
     Ok(PeerSecrets {

@@ -1,23 +1,14 @@
-//! Keeps the lead of a database with a shard that has data, and passes the shard map on to the next one.
+//! Keeps the lead of a database with a shard that has data.
 //!
 //! The leading shard runs the schedules and generates the passwords of roles. A new table group can be the first by
 //! name, and its shard may wait long for a node or a volume.
 
 use std::mem;
 
-use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::Patch;
-use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, Truth, Unit};
-use multigres_crds::{labels, names};
-use serde_json::json;
 
-use crate::apply::patch_params;
-use crate::controllers::child::secrets::other_shards;
-use crate::controllers::child::wanted::ChildPlan;
 use crate::controllers::context::Context;
 use crate::controllers::runtime::stores::find;
-use crate::observe::ObjectKey;
 
 /// Leaves the lead of each database where it is, until the next leading shard is initialized.
 pub fn keep(cx: &Context, shards: &mut [MultiShard]) {
@@ -54,35 +45,6 @@ fn keep_in(database: &mut [MultiShard], live: impl Fn(&MultiShard) -> Option<Mul
             record.shards = map.take().unwrap_or_default();
         }
     }
-}
-
-/// Leaves the ConfigMap with the shard map to its owner until the next leading shard takes it. Pods of applications
-/// mount it, and could not start without it.
-pub async fn pass_map_on(shard: &MultiShard, cx: &Context, plan: &mut ChildPlan) {
-    let name = names::shard_map(&shard.spec.cluster, &shard.spec.database);
-    let key = ObjectKey::new("ConfigMap", shard.namespace_str(), &name);
-    let place = [(labels::CLUSTER, &shard.spec.cluster), (labels::DATABASE, &shard.spec.database)];
-    let map = cx.objects.get(&key).filter(|map| place.iter().all(|(key, value)| map.has_label(key, value)));
-    let Some(owner) = map.and_then(|map| map.owner) else { return };
-    let is_owner = owner.uid == shard.uid_str();
-    if has_map(shard) == is_owner {
-        return;
-    }
-    let others = other_shards(shard, cx);
-    if is_owner {
-        plan.kept.extend((!others.is_empty()).then_some(key));
-        return;
-    }
-    let is_held = others.iter().any(|other| owner.uid == other.uid_str() && has_map(other));
-    let patch = json!({"metadata": {"ownerReferences": [{"$patch": "delete", "uid": owner.uid.as_str()}]}});
-    let (api, patch) = (cx.api::<ConfigMap>(shard.namespace_str()), Patch::Strategic(patch));
-    if is_held || api.patch(&name, &patch_params(), &patch).await.is_err() {
-        plan.manifests.retain(|manifest| manifest.key() != key);
-    }
-}
-
-fn has_map(shard: &MultiShard) -> bool {
-    shard.spec.database_record.as_ref().is_some_and(|record| !record.shards.is_empty())
 }
 
 #[cfg(test)]

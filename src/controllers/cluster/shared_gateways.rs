@@ -112,7 +112,8 @@ impl Tenants {
 /// Checks that the gateways of a cluster with these shards serve at most one database, and cleans up if others have
 /// left.
 pub async fn reconcile(cluster: &MultigresCluster, cx: &Context, shards: &[MultiShard]) -> Sharing {
-    let (tenants, uid) = (Tenants::of(cluster, cx, shards), cluster.uid_str());
+    let tenants = Tenants::of(cluster, cx, shards);
+    let set_clean = |generation| cx.clusters.with(cluster, |known| known.clean_root = generation);
     let generation = cluster.metadata.generation.unwrap_or_default();
     let is_paused = cluster.spec.paused == Some(true);
     let result = match tenants.step() {
@@ -123,12 +124,16 @@ pub async fn reconcile(cluster: &MultigresCluster, cx: &Context, shards: &[Multi
                 tracing::warn!(trouble.message, "the poolers of a database that moves are still registered");
             }
             let trouble = separating(&format!("database {} has left them", quote(&database)));
-            cx.clean_roots.remove(uid);
+            set_clean(None);
             let next_poll = Some(if is_paused { POLL_INTERVAL } else { FAST_POLL_INTERVAL });
             return Sharing { trouble: Some(trouble), next_poll };
         }
         // The cached status may not show yet that this is done.
-        Step::CleanUp | Step::Look if cx.clean_roots.get(uid) == Some(generation) => Ok(true),
+        Step::CleanUp | Step::Look
+            if cx.clusters.with(cluster, |known| known.clean_root) == Some(generation) =>
+        {
+            Ok(true)
+        }
         Step::CleanUp if is_paused => Err(separating("the cluster is unpaused")),
         Step::CleanUp => clean_up(cluster, cx, &tenants).await.map(|()| true).map_err(|trouble| {
             separating(&format!("they have restarted, which waits for this: {}", trouble.message))
@@ -136,10 +141,10 @@ pub async fn reconcile(cluster: &MultigresCluster, cx: &Context, shards: &[Multi
         Step::Look => look(cluster, cx, &tenants).await,
     };
     if matches!(result, Ok(true)) {
-        cx.clean_roots.insert(uid, generation);
+        set_clean(Some(generation));
         return Sharing::default();
     }
-    cx.clean_roots.remove(uid);
+    set_clean(None);
     let trouble = result.err();
     let next_poll = trouble.as_ref().is_none_or(|trouble| !trouble.lasting).then_some(POLL_INTERVAL);
     Sharing { trouble, next_poll }

@@ -112,7 +112,7 @@ impl<K: Controlled> Controller<K> {
         scheduler: UnboundedSender<ScheduleRequest<ObjectKey>>,
         context: Arc<Context>,
     ) -> Self {
-        let groups = PerObject::new(&context.memories, "queue groups");
+        let groups = PerObject::new(&context.runtime.memories, "queue groups");
         Self { store, queue: WorkQueue::default(), groups, running: JoinSet::new(), scheduler, context }
     }
 
@@ -123,7 +123,7 @@ impl<K: Controlled> Controller<K> {
     /// Adds all objects to the queue, and starts with the first ones.
     fn add_all(&mut self) {
         for object in self.store.state() {
-            self.context.queue.enqueue(K::KIND, object.uid_str());
+            self.context.runtime.queue.enqueue(K::KIND, object.uid_str());
             self.queue.add(ObjectKey::of(&*object), Group::New);
         }
         self.start_waiting();
@@ -172,7 +172,7 @@ impl<K: Controlled> Controller<K> {
 /// Reconciles an object, and records the result in the log and the metrics.
 async fn reconcile<K: Controlled>(key: ObjectKey, object: Arc<K>, context: Arc<Context>) -> Reconciled {
     let uid = object.uid_str().to_owned();
-    context.queue.remove(&uid);
+    context.runtime.queue.remove(&uid);
     let (span, started) = (span_of(&*object), Instant::now());
     let result = Box::pin(object.reconcile(context.clone()).instrument(span.clone())).await;
     let duration = started.elapsed();
@@ -181,7 +181,7 @@ async fn reconcile<K: Controlled>(key: ObjectKey, object: Arc<K>, context: Arc<C
     context.metrics.reconciled(K::KIND.as_str(), duration, result.as_ref().map(|_| ()).map_err(|_| "status"));
     let next = result.unwrap_or_else(|error| {
         tracing::warn!(%error, "reconciliation failed");
-        Some(context.failures.backoff(&uid))
+        Some(context.runtime.backoffs.next(&uid))
     });
     Reconciled { key, uid, duration, next }
 }

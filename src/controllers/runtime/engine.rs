@@ -16,32 +16,20 @@ use tokio::sync::{OnceCell, oneshot};
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::timeout;
 use tokio_util::sync::{CancellationToken, DropGuard};
-use tokio_util::task::TaskTracker;
 
+use super::backoff::Backoffs;
 use super::cache_tasks::CacheTasks;
 use super::controller::{self, Controlled, Lifecycle};
-use super::failures::Failures;
 use super::statuses::Statuses;
 use super::stores::{Resources, Stores, Waker};
-use super::wake;
+use super::{Memory, wake};
 use crate::apply::Applier;
 use crate::build::{self, Environment};
 use crate::client::ServerClock;
 use crate::clock::Clock;
 use crate::controllers::child::objects::watched_kinds;
-use crate::controllers::child::startup_secrets::memory::ReadSecrets;
 use crate::controllers::context::Context;
-use crate::controllers::memories::{
-    BringUps, Certificates, CredentialSecrets, Drills, EndedPods, InitializedShards, Logins,
-    PendingDeletions, ReportedReasons, UserSecrets,
-};
-use crate::controllers::shard::backups::memory::Backups;
-use crate::controllers::shard::failover;
-use crate::controllers::shard::failover::memory::Failovers;
-use crate::controllers::shard::lost::memory::LostInstances;
-use crate::controllers::shard::proven_roles::ProvenRoles;
-use crate::controllers::shard::stranded::memory::StrandedStandbys;
-use crate::controllers::shard::superuser::memory::Passwords;
+use crate::controllers::{child, cluster, shard};
 use crate::election::Fence;
 use crate::events::Events;
 use crate::memory::{Memories, PerObject};
@@ -49,7 +37,6 @@ use crate::metrics::{Metrics, QueuedObject, Watched};
 use crate::observe::{
     Change, ClusterIndex, Objects, Scope, observe_objects, observe_optional, observe_resources,
 };
-use crate::rollout::{Leaderless, ReadySince};
 use crate::topology::Topology;
 
 /// Caches of an engine.
@@ -76,7 +63,6 @@ pub struct Dependencies {
     pub fence: Fence,
     pub environment: Environment,
     pub topology: Arc<dyn Topology>,
-    pub clock: Arc<dyn Clock>,
     pub server_clock: ServerClock,
     pub metrics: Arc<Metrics>,
     pub cluster_index: Arc<ClusterIndex>,
@@ -220,8 +206,8 @@ impl Engine {
             clusters: context.stores.clusters.store.clone(),
             cells: context.stores.cells.store.clone(),
             shards: context.stores.shards.store.clone(),
-            facts: context.shard_facts.clone(),
-            internal_certificates: context.internal_expiry.clone(),
+            facts: context.shards.facts.clone(),
+            internal_certificates: context.clusters.certificate_expiry.clone(),
             complete: complete.clone(),
             fence: context.fence.clone(),
         });
@@ -263,7 +249,7 @@ impl Engine {
             Some(ended) = controllers.join_next() => return Err(unexpected_end("a controller", ended.flatten())),
             Some(ended) = watches.join_next() => return Err(unexpected_end("a watch", ended)),
         }
-        self.context.rewinds.close();
+        self.context.shards.rewinds.close();
         let controllers = async {
             while let Some(ended) = controllers.join_next().await {
                 ended.flatten().context("a controller")?;
@@ -271,7 +257,7 @@ impl Engine {
             anyhow::Ok(())
         };
         let (ended, rewound) =
-            tokio::join!(controllers, timeout(REWIND_TIMEOUT, self.context.rewinds.wait()));
+            tokio::join!(controllers, timeout(REWIND_TIMEOUT, self.context.shards.rewinds.wait()));
         if rewound.is_err() {
             tracing::warn!("stopping during the rewind of an instance, which may have to be recreated");
         }
@@ -287,14 +273,10 @@ fn shared_context(
     queue: PerObject<QueuedObject>,
     memories: Memories,
 ) -> Context {
-    let shard_facts = PerObject::new(&memories, "shard facts");
-    let shards = &stores.shards.waker;
     Context {
-        failovers: Failovers::new(&memories, shards.clone()),
-        lost: Arc::new(LostInstances::new(&memories, shards.clone())),
-        rewinds: TaskTracker::new(),
-        backups: Arc::new(Backups::new(&memories, shards.clone(), dependencies.metrics.backups())),
-        certificates: Certificates::new(&memories),
+        clusters: cluster::Memory::new(&memories),
+        children: child::Memory::new(&memories),
+        shards: shard::Memory::new(&memories, stores.shards.waker.clone(), &dependencies.metrics),
         applier: Applier::new(dependencies.client.clone(), &memories),
         events: Events::new(dependencies.client.clone()),
         client: dependencies.client,
@@ -305,36 +287,15 @@ fn shared_context(
         environment: dependencies.environment,
         kubernetes: OnceCell::new(),
         topology: dependencies.topology,
-        clock: dependencies.clock,
+        clock: Clock::start(),
         server_clock: dependencies.server_clock,
         metrics: dependencies.metrics,
-        failures: Failures::new(&memories),
-        statuses: Statuses::new(&memories),
-        reported_stalls: ReportedReasons::new(&memories, "stalls"),
-        reported_backups: ReportedReasons::new(&memories, "reported backups"),
-        initialized: InitializedShards::new(&memories),
-        bring_ups: BringUps::new(&memories),
-        clean_roots: PerObject::new(&memories, "clean roots"),
-        foreign_roots: PerObject::new(&memories, "foreign roots"),
-        proven_roles: ProvenRoles::new(&memories),
-        stranded: StrandedStandbys::new(&memories),
-        ended_pods: EndedPods::new(&memories),
-        readiness: ReadySince::new(&memories),
-        leaderless: Leaderless::new(&memories),
-        pending_deletions: PendingDeletions::new(&memories),
-        passwords: Passwords::new(&memories),
-        logins: Logins::new(&memories),
-        read_secrets: ReadSecrets::new(&memories, "read secrets"),
-        internal_secrets: ReadSecrets::new(&memories, "internal secrets"),
-        internal_tls: PerObject::new(&memories, "internal tls"),
-        credential_secrets: CredentialSecrets::new(&memories),
-        user_secrets: UserSecrets::new(&memories),
-        internal_expiry: PerObject::new(&memories, "internal expiry"),
-        drills: Drills::new(&memories),
-        announced_restores: PerObject::new(&memories, "restores"),
-        shard_facts,
-        queue,
-        memories,
+        runtime: Memory {
+            backoffs: Backoffs::new(&memories),
+            statuses: Statuses::new(&memories),
+            queue,
+            memories,
+        },
     }
 }
 
@@ -363,10 +324,7 @@ async fn pass_on_changes(mut received: UnboundedReceiver<Change>, context: Arc<C
         tokio::select! {
             change = received.next() => {
                 let Some(change) = change else { return };
-                context.backups.on_change(&change);
-                failover::on_change(&context, &change);
-                context.ended_pods.on_change(&change);
-                context.readiness.on_change(&change);
+                shard::on_change(&context, &change);
                 context.forget_gone(&change);
                 wake::wake(&context.stores, &change, &context.objects);
             }

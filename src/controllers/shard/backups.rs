@@ -1,7 +1,5 @@
-//! Backups of shards: collects the input of the planner, executes its result, and reports the status.
-//!
-//! A step is taken while the shard is reconciled, like the steps of a rollout, so the two never happen at the same
-//! time. Long operations run in the background (`tasks.rs`).
+//! Backups of shards: their part of the snapshot, the steps that the planner chooses, their upkeep, and their status.
+//! Long operations run in the background (`tasks.rs`).
 
 pub mod memory;
 
@@ -12,7 +10,6 @@ mod records;
 mod schedules;
 mod tasks;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,15 +20,12 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{
     BackupStatus, BackupType, DrillResult, MultiShard, MultigresBackup, MultigresBackupStatus, ShardBackup,
-    Truth, condition,
+    condition,
 };
 use multigres_planner::Reason;
 use multigres_planner::backup::limit::FullBackup;
-use multigres_planner::backup::{
-    BackupPlan, BackupRequest, BackupSource, BackupStep, BackupView, BackupWait, Rollout, abandoned, expiry,
-    kind, part, plan, taken,
-};
-use tokio::time::Instant;
+use multigres_planner::backup::{abandoned, expiry, kind, part, taken};
+use multigres_planner::shard::{Activity, BackupRequest, BackupStep, BackupWait, Backups, ShardState};
 
 use self::memory::{DueWork, KnownBackups};
 use self::readers::has_reader;
@@ -39,15 +33,12 @@ use self::records::{Records, is_about, key};
 use self::schedules::{follow, schedules, time};
 use self::tasks::{Order, TaskContext};
 use super::drill;
-use crate::controllers::child::wanted::ChildPlan;
-use crate::controllers::child::{topology, volumes};
+use crate::controllers::child::topology;
 use crate::controllers::context::Context;
 use crate::events::EventReason;
 use crate::metrics::ShardGauges;
-use crate::observe::ObjectKey;
-use crate::rollout::RolloutStep;
+use crate::status::ConditionState;
 use crate::status::backups::{BACKED_UP, Health};
-use crate::status::{ConditionState, Trouble};
 use crate::topology::{Access, Expiry, Id, Roles, StoredBackup};
 
 pub use self::mark::{foreign_prefix, stranger};
@@ -65,34 +56,46 @@ pub struct BackupReport {
     pub condition: ConditionState,
 }
 
-/// The pod that takes a backup of a shard, started by this process or an earlier one. No pod of the shard may be
-/// disrupted in the meantime.
-pub fn under_way(shard: &MultiShard, cx: &Context) -> Option<String> {
-    let now = cx.clock.now().0;
-    let pod = requests(shard, cx).iter().find_map(|request| request.taken_by(now).map(str::to_owned));
-    pod.or_else(|| cx.backups.taking(shard.uid_str()))
+/// The state of a shard's backups, for the planner.
+pub fn observe(shard: &MultiShard, cx: &Context) -> Backups {
+    // A task that ends in between has then changed its request, or still counts as running.
+    let (task, mut unaware) =
+        cx.shards.backups.known(shard.uid_str(), |known| (known.task(), known.unaware.clone()));
+    unaware.retain(|_, said| cx.clock.moment().since(*said) < UNAWARE_FOR);
+    Backups {
+        requests: requests(shard, cx),
+        task,
+        from_standbys: shard.spec.is_backed_up_by_standbys(),
+        unaware: unaware.into_keys().collect(),
+        restorable: None,
+    }
 }
 
-/// Takes the next step of a shard's backups, if there is one, and reports their status.
-pub async fn reconcile(
+/// Follows the schedules, maintains the repository, and reports the status. `wait` is the reason why no requested
+/// backup starts.
+pub async fn keep_up(
     shard: &MultiShard,
     cx: &Context,
-    plan: &ChildPlan,
-    roles: &Roles,
-    expected: &BTreeSet<String>,
+    state: &ShardState,
+    wait: Option<BackupWait>,
+    activity: Activity,
 ) -> BackupReport {
-    check_archive(shard, cx, roles).await;
+    check_archive(shard, cx, &state.roles).await;
     let before = shard.status.as_ref().and_then(|status| status.backup.as_ref());
     let mut next = before.and_then(|backup| backup.next_scheduled.as_ref()).map(|next| next.0);
     // Runs that are due while the cluster is paused are made up afterwards.
     if !shard.spec.paused {
         next = if shard.spec.leads_database() { follow(shard, cx, next).await } else { None };
+        if cx.shards.backups.note_wait(shard.uid_str(), wait) {
+            for (reference, _) in
+                state.backups.requests.iter().filter_map(|request| record(cx, &request.record))
+            {
+                cx.stores.backups.waker.wake(reference);
+            }
+        }
+        maintain(shard, cx, state, activity).await;
     }
-    let view = view(shard, cx, plan, roles, expected);
-    if !shard.spec.paused {
-        step(shard, cx, &view, roles).await;
-    }
-    let report = report(shard, cx, &view.requests, next);
+    let report = report(shard, cx, &state.backups.requests, next);
     announce(shard, cx, &report.condition).await;
     report
 }
@@ -102,7 +105,8 @@ async fn announce(shard: &MultiShard, cx: &Context, current: &ConditionState) {
     let status = shard.status.as_ref();
     let recorded = status.and_then(|status| condition(&status.conditions, BACKED_UP));
     let recorded = recorded.map(|recorded| recorded.reason.as_str());
-    let is_news = cx.reported_backups.is_news(shard.uid_str(), recorded, Some(current.reason.as_str()));
+    let is_news =
+        cx.shards.with(shard, |known| known.backed_up.is_news(recorded, Some(current.reason.as_str())));
     let reason = match current.reason {
         Reason::ArchiveFailing => EventReason::ArchiveFailing,
         Reason::BackupStale => EventReason::BackupStale,
@@ -117,44 +121,26 @@ async fn announce(shard: &MultiShard, cx: &Context, current: &ConditionState) {
 /// tasks, this does not block the pooler.
 async fn check_archive(shard: &MultiShard, cx: &Context, roles: &Roles) {
     let uid = shard.uid_str();
-    if roles.primary.is_none() || !cx.backups.known(uid, |known| known.archive.begin_check()) {
+    if roles.primary.is_none()
+        || !cx.shards.backups.known(uid, |known| known.archive.begin_check(cx.clock.moment()))
+    {
         return;
     }
     let Some(global) = access(shard, cx).await else { return };
     match cx.topology.failed_segment(&global, &shard.spec).await {
-        Ok(failed) => cx.backups.known(uid, |known| known.archive.record_check(failed, Instant::now())),
+        Ok(failed) => {
+            cx.shards.backups.known(uid, |known| known.archive.record_check(failed, cx.clock.moment()));
+        }
         Err(error) => tracing::debug!(%error, "the archive is not known"),
     }
 }
 
-async fn step(shard: &MultiShard, cx: &Context, view: &BackupView, roles: &Roles) {
-    let uid = shard.uid_str();
-    let wait = stranger(shard, cx).map(|Trouble { reason, message, .. }| BackupWait {
-        reason,
-        message: message.trim_end_matches('.').to_owned(),
-    });
-    let is_own = wait.is_none();
-    let planned = if is_own { plan(view, cx.clock.now().0) } else { BackupPlan { step: None, wait } };
-    if cx.backups.note_wait(uid, planned.wait) {
-        for request in &view.requests {
-            if let Some((reference, _)) = record(cx, &request.record) {
-                cx.stores.backups.waker.wake(reference);
-            }
-        }
-    }
-    let takes = matches!(planned.step, Some(BackupStep::Take { .. }));
-    if view.is_busy || mark::check(shard, cx, roles, takes).await {
+/// Starts a step for a MultigresBackup, unless the owner of the prefix must be checked first.
+pub async fn start(shard: &MultiShard, cx: &Context, roles: &Roles, step: &BackupStep) {
+    let is_backup = matches!(step, BackupStep::Take { .. });
+    if mark::check(shard, cx, roles, is_backup).await {
         return;
     }
-    match planned.step {
-        Some(step) => execute_step(shard, cx, roles, &step).await,
-        None if is_own && view.is_led && view.requests.is_empty() => maintain(shard, cx, view, roles).await,
-        None => {}
-    }
-}
-
-/// Executes the planned step for a MultigresBackup.
-async fn execute_step(shard: &MultiShard, cx: &Context, roles: &Roles, step: &BackupStep) {
     let (BackupStep::Find { record: uid, .. }
     | BackupStep::Take { record: uid, .. }
     | BackupStep::GiveUp { record: uid }) = step;
@@ -164,13 +150,12 @@ async fn execute_step(shard: &MultiShard, cx: &Context, roles: &Roles, step: &Ba
         BackupStep::GiveUp { .. } => ("", false),
     };
     let Some((reference, record)) = record(cx, uid) else { return };
-    let pooler = roles.members.get(pod).map(|member| Id::from(&member.id)).unwrap_or_default();
+    let pooler = pooler(roles, pod);
     let order = Order { record, reference, uid: uid.clone(), pod: pod.to_owned(), pooler, from_primary };
     let Some(context) = task_context(shard, cx).await else { return };
     // A standby needs its primary to start and to finish a backup.
     let pods: Vec<&str> = [pod].into_iter().chain(roles.primary.as_deref()).collect();
-    let is_backup = matches!(step, BackupStep::Take { .. });
-    let Some(task) = cx.backups.begin(shard, &pods, is_backup) else { return };
+    let Some(task) = cx.shards.backups.begin(shard, &pods, is_backup) else { return };
     match step {
         BackupStep::Take { .. } => context.clone().run(task, context.take(order)),
         BackupStep::Find { .. } => context.clone().run(task, context.find(order)),
@@ -180,12 +165,20 @@ async fn execute_step(shard: &MultiShard, cx: &Context, roles: &Roles, step: &Ba
 
 /// Lists the backups from time to time, and removes those beyond the retention. This blocks the pooler, so a
 /// standby does it, and only while no other operation on the shard is running.
-async fn maintain(shard: &MultiShard, cx: &Context, view: &BackupView, roles: &Roles) {
-    let uid = shard.uid_str();
-    let Some(standby) = view.instances.iter().find(|instance| instance.follows && instance.lives) else {
+async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity: Activity) {
+    let (uid, roles) = (shard.uid_str(), &state.roles);
+    if cx.shards.backups.known(uid, |known| known.task().is_some())
+        || mark::check(shard, cx, roles, false).await
+    {
         return;
+    }
+    let is_free = state.foreign.is_none() && roles.is_led() && state.backups.requests.is_empty();
+    let follows = |pod: &&String| {
+        roles.primary.as_ref() != Some(pod) && roles.has_joined(pod) && state.living(pod).is_some()
     };
-    let DueWork { lists, expires } = cx.backups.known(uid, |known| known.due_work(view.rollout));
+    let Some(standby) = roles.members.keys().find(follows).filter(|_| is_free) else { return };
+    let DueWork { lists, expires } =
+        cx.shards.backups.known(uid, |known| known.due_work(activity, cx.clock.moment()));
     let expires = expires.and_then(|backups| surplus(shard, cx, &backups));
     if !lists && expires.is_none() {
         return;
@@ -194,10 +187,10 @@ async fn maintain(shard: &MultiShard, cx: &Context, view: &BackupView, roles: &R
         return;
     }
     let Some(context) = task_context(shard, cx).await else { return };
-    let pods: Vec<&str> = [standby.pod.as_str()].into_iter().chain(roles.primary.as_deref()).collect();
-    let Some(task) = cx.backups.begin(shard, &pods, false) else { return };
+    let pods: Vec<&str> = [standby.as_str()].into_iter().chain(roles.primary.as_deref()).collect();
+    let Some(task) = cx.shards.backups.begin(shard, &pods, false) else { return };
     match expires {
-        Some(expiry) => context.clone().run(task, context.expire(pooler(roles, &standby.pod), expiry)),
+        Some(expiry) => context.clone().run(task, context.expire(pooler(roles, standby), expiry)),
         None => context.clone().run(task, context.list()),
     }
 }
@@ -219,7 +212,8 @@ fn surplus(shard: &MultiShard, cx: &Context, backups: &[StoredBackup]) -> Option
     surplus.filter(|_| !has_reader(shard, cx))
 }
 
-fn pooler(roles: &Roles, pod: &str) -> Id {
+/// The id of the pooler of a pod.
+pub fn pooler(roles: &Roles, pod: &str) -> Id {
     roles.members.get(pod).map(|member| Id::from(&member.id)).unwrap_or_default()
 }
 
@@ -238,7 +232,7 @@ async fn task_context(shard: &MultiShard, cx: &Context) -> Option<TaskContext> {
         key: key(shard),
         about: shard.object_ref(&()),
         records: Records::of(cx),
-        backups: cx.backups.clone(),
+        backups: cx.shards.backups.clone(),
         events: cx.events.clone(),
         fence: cx.fence.clone(),
     })
@@ -246,7 +240,7 @@ async fn task_context(shard: &MultiShard, cx: &Context) -> Option<TaskContext> {
 
 /// The unfinished MultigresBackup with this uid.
 fn record(cx: &Context, uid: &str) -> Option<(ObjectRef<MultigresBackup>, Arc<MultigresBackup>)> {
-    let open = cx.backups.open_records().into_iter();
+    let open = cx.shards.backups.open_records().into_iter();
     open.filter_map(|reference| Some((reference.clone(), cx.stores.backups.get(&reference)?)))
         .find(|(_, record)| record.uid().as_deref() == Some(uid))
 }
@@ -270,76 +264,25 @@ fn requests(shard: &MultiShard, cx: &Context) -> Vec<BackupRequest> {
             part: part.cloned(),
         })
     };
-    cx.backups.open_records().into_iter().filter_map(request).collect()
-}
-
-/// The input of the planner.
-fn view(
-    shard: &MultiShard,
-    cx: &Context,
-    plan: &ChildPlan,
-    roles: &Roles,
-    expected: &BTreeSet<String>,
-) -> BackupView {
-    let uid = shard.uid_str();
-    let namespace = shard.namespace_str();
-    let pod = |name: &String| cx.objects.get(&ObjectKey::new("Pod", namespace, name));
-    let unaware = cx.backups.known(uid, |known| known.unaware.clone());
-    let instance = |name: &String| {
-        let member = roles.members.get(name);
-        let leads = roles.primary.as_ref() == Some(name);
-        BackupSource {
-            pod: name.clone(),
-            lives: cx.living_pod(namespace, name).is_some(),
-            answers: member.is_some_and(|member| member.role.is_some()),
-            leads,
-            follows: !leads && roles.has_joined(name),
-            is_unaware: unaware.get(name).is_some_and(|said| said.elapsed() < UNAWARE_FOR),
-        }
-    };
-    let instances: Vec<BackupSource> = expected.iter().map(instance).collect();
-    // A pod counts as being replaced once its eviction was accepted. A backup does not wait for a planned eviction,
-    // because a user's disruption budget may refuse it forever.
-    let is_stepping = matches!(plan.rollout.step, Some(RolloutStep::Remove { .. }))
-        || expected
-            .iter()
-            .filter_map(pod)
-            .any(|pod| cx.ended_pods.contains(&pod.uid) || pod.is_ending(cx.clock.now().0));
-    let is_whole = instances.iter().all(|instance| instance.lives && (instance.leads || instance.follows));
-    let is_settled = plan.is_settled
-        && is_whole
-        && volumes::growing(shard, cx).is_none()
-        && cx.lost.under_repair(uid).is_none();
-    BackupView {
-        requests: requests(shard, cx),
-        is_busy: cx.backups.is_busy(uid),
-        rollout: match (is_stepping, is_settled) {
-            (true, _) => Rollout::Steps,
-            (false, false) => Rollout::Waits,
-            (false, true) => Rollout::Idle,
-        },
-        is_led: roles.primary.is_some() && roles.serving_writes == Truth::True,
-        from_standbys: shard.spec.is_backed_up_by_standbys() && plan.is_settled,
-        instances,
-    }
+    cx.shards.backups.open_records().into_iter().filter_map(request).collect()
 }
 
 /// Reads the times at which earlier backups of the shard ended or failed from the MultigresBackups, once per
 /// process.
 fn load_records(shard: &MultiShard, cx: &Context) {
     let uid = shard.uid_str();
-    if cx.backups.known(uid, |known| std::mem::replace(&mut known.is_begun, true)) {
+    if cx.shards.backups.known(uid, |known| std::mem::replace(&mut known.is_begun, true)) {
         return;
     }
     let (key, now) = (key(shard), cx.clock.now().0);
     for record in schedules::records(shard, cx) {
-        cx.backups.note_record(&record);
+        cx.shards.backups.note_record(&record);
         let parts = record.status.iter().flat_map(|status| &status.shards).filter(|part| key.is_of(part));
         for part @ ShardBackup { backup_id, completion_time, .. } in parts {
             // A later time is from a clock that was ahead.
             let ended = completion_time.as_ref().map(|time| time.0).filter(|ended| *ended <= now);
             let Some(ended) = ended else { continue };
-            cx.backups.known(uid, |known| {
+            cx.shards.backups.known(uid, |known| {
                 known.last_full = known.last_full.max(FullBackup::of(part));
                 match backup_id {
                     Some(id) => drop(known.ends.insert(id.clone(), ended)),
@@ -359,24 +302,24 @@ fn report(
 ) -> BackupReport {
     let mut status = shard.status.as_ref().and_then(|status| status.backup.clone()).unwrap_or_default();
     status.next_scheduled = next_scheduled.map(time);
-    status.last_drill = cx.drills.last(shard);
+    status.last_drill = drill::last(shard, cx);
     let (uid, now) = (shard.uid_str(), cx.clock.now().0);
-    let (failed_segment, is_unknown, last_full, size) = cx.backups.known(uid, |known| {
+    let (failed_segment, is_unknown, last_full, size) = cx.shards.backups.known(uid, |known| {
         known.correct_clock(now);
         add_observations(&mut status, known, now);
         let newest = known.listed.as_ref().and_then(|backups| backups.last());
-        let failed = known.archive.failing(FAILING).map(str::to_owned);
-        let is_unknown = known.archive.is_unknown(FAILING);
+        let failed = known.archive.failing(FAILING, cx.clock.moment()).map(str::to_owned);
+        let is_unknown = known.archive.is_unknown(FAILING, cx.clock.moment());
         (failed, is_unknown, known.last_full, newest.map_or(0, |newest| newest.size))
     });
     let still_fails = archive_failed(shard).filter(|_| is_unknown);
     let archive_fails = failed_segment.is_some() || still_fails.is_some();
-    cx.backups.publish(uid, gauges(shard, &status, size, archive_fails));
+    cx.shards.backups.publish(uid, gauges(shard, &status, size, archive_fails));
     // A run without a MultigresBackup, because the cluster is paused or the API server refused the object.
     let overdue = next_scheduled.filter(|next| *next <= now);
     let (written, schedules): (Vec<_>, Vec<_>) = schedules(shard).into_iter().unzip();
     let has_drills = shard.spec.backup.drill.is_some();
-    let refused_drill = cx.drills.refusal(uid).filter(|_| has_drills);
+    let refused_drill = cx.shards.with(shard, |known| known.drill_refusal.clone()).filter(|_| has_drills);
     let health = Health {
         backups: &status,
         schedules: &schedules,

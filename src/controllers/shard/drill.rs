@@ -1,6 +1,7 @@
 //! Drills: a Job restores the newest backup of a shard, starts PostgreSQL on it, reads all data, and deletes the
 //! copy.
 
+use std::mem;
 use std::time::Duration;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -12,8 +13,8 @@ use multigres_crds::v1alpha1::{DrillResult, DrillStatus, MultiShard, Truth, cond
 use multigres_planner::Reason;
 
 use super::job_message;
-use crate::build::restore;
-use crate::controllers::child::wanted::{ChildPlan, missing};
+use crate::build::{Manifest, restore};
+use crate::controllers::child::wanted::{Wanted, missing};
 use crate::controllers::context::Context;
 use crate::events::EventReason;
 use crate::observe::{JobRun, ObjectKey};
@@ -68,43 +69,46 @@ fn step(
     }
 }
 
-/// Starts a drill when it is due, and reports how it ended.
-pub async fn plan(shard: &MultiShard, cx: &Context, plan: &mut ChildPlan) {
-    plan_step(shard, cx, plan).await;
-    if plan.drill.is_empty() {
-        // No drill is planned, for example because the schedule has changed. So an earlier refusal no longer
-        // matters.
-        cx.drills.record_refusal(shard.uid_str(), None);
-    }
-}
-
-/// Adds the objects of the next step, and reports a drill that has ended.
-async fn plan_step(shard: &MultiShard, cx: &Context, plan: &mut ChildPlan) {
+/// Returns the missing objects of a drill that is due, and reports a drill that has ended.
+pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<Manifest> {
     let has_data = shard.status.as_ref().is_some_and(|status| status.initialized == Truth::True);
     let schedule = shard.spec.backup.drill.as_ref().and_then(|drill| Schedule::try_from(drill).ok());
-    let (Some(schedule), Some(made), true) = (schedule, shard.creation_timestamp(), has_data) else { return };
+    let (Some(schedule), Some(made), true) = (schedule, shard.creation_timestamp(), has_data) else {
+        return Vec::new();
+    };
     let namespace = shard.namespace_str();
     let key = ObjectKey::new("Job", namespace, &shard.spec.names().drill());
     let volume = ObjectKey::new("PersistentVolumeClaim", namespace, &key.name);
     let job = cx.objects.get(&key);
     let run = job.as_ref().map(|job| job.job.as_deref().copied().unwrap_or_default());
-    let last = cx.drills.last(shard).map(|drill| drill.time.0);
+    let last = self::last(shard, cx).map(|drill| drill.time.0);
     // If the first drill could not start, it stays due, also after a restart of the operator.
-    let is_refused = cx.drills.refusal(shard.uid_str()).is_some();
+    let is_refused = cx.shards.with(shard, |known| known.drill_refusal.is_some());
     let last = last.or_else(|| (is_refused || has_failed(shard)).then_some(made.0));
     let step = step(&schedule, last, made.0, run, cx.clock.now().0);
+    if step != DrillStep::Remove {
+        wanted.kept.push(key.clone());
+    }
     match step {
         DrillStep::Begin | DrillStep::Await => {
-            let has_job = step == DrillStep::Await;
-            plan.drill = missing(restore::drill(shard), has_job, cx.objects.get(&volume).as_ref());
-            plan.kept.push(volume);
+            wanted.kept.push(volume.clone());
+            return missing(
+                restore::drill(shard),
+                step == DrillStep::Await,
+                cx.objects.get(&volume).as_ref(),
+            );
         }
         DrillStep::Publish(run) => publish(shard, cx, &key, run).await,
         DrillStep::Rest | DrillStep::Remove => {}
     }
-    if step != DrillStep::Remove {
-        plan.kept.push(key);
-    }
+    Vec::new()
+}
+
+/// The last drill of a shard, from this process or from its status. Their times are not compared, because the clock may
+/// have been ahead.
+pub fn last(shard: &MultiShard, cx: &Context) -> Option<DrillStatus> {
+    let recorded = || shard.status.as_ref()?.backup.as_ref()?.last_drill.clone();
+    cx.shards.with(shard, |known| known.drill.clone()).or_else(recorded)
 }
 
 /// True if the status says that a drill has failed or could not start.
@@ -115,16 +119,14 @@ fn has_failed(shard: &MultiShard) -> bool {
 }
 
 /// Remembers the problem if the API server refuses the objects of a drill, and publishes an Event the first time.
-/// `troubles` are the problems of the last attempt to create them. Temporary problems are ignored.
-pub async fn note_attempt<K>(shard: &K, cx: &Context, troubles: &[Trouble])
-where
-    K: Resource<DynamicType = ()>,
-{
+/// `troubles` are the problems of the last attempt to create them, if any were due. Temporary problems are ignored.
+pub async fn note_attempt(shard: &MultiShard, cx: &Context, troubles: &[Trouble]) {
     let refusal = troubles.iter().find(|trouble| trouble.lasting).map(|trouble| trouble.message.clone());
     if refusal.is_none() && !troubles.is_empty() {
         return;
     }
-    let is_news = cx.drills.record_refusal(shard.uid_str(), refusal.clone());
+    let is_news =
+        cx.shards.with(shard, |known| mem::replace(&mut known.drill_refusal, refusal.clone()).is_none());
     if let Some(why) = refusal.filter(|_| is_news) {
         let note = format!("A drill is due but cannot start: {why}");
         cx.events.warning(&shard.object_ref(&()), EventReason::DrillFailed, note).await;
@@ -168,7 +170,7 @@ async fn publish(shard: &MultiShard, cx: &Context, key: &ObjectKey, run: JobRun)
             cx.events.warning(&about, EventReason::DrillFailed, note).await;
         }
     }
-    cx.drills.record(shard.uid_str(), drill);
+    cx.shards.with(shard, |known| known.drill = Some(drill));
 }
 
 #[cfg(test)]

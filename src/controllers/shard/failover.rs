@@ -14,11 +14,10 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 use parking_lot::Mutex;
-use tokio::time::Instant;
 
 use self::calls::{ElectionState, Failover, call_until_led, election};
 use self::memory::{Leader, UnderWay};
-use super::rollout;
+use super::observe;
 use crate::controllers::child::topology;
 use crate::controllers::context::Context;
 use crate::events::EventReason;
@@ -33,7 +32,7 @@ pub async fn record_primary(cx: &Context, shard: &MultiShard, roles: &Roles) {
     let Some(primary) = &roles.primary else { return };
     let recorded = shard.status.as_ref().and_then(|status| status.primary.as_deref());
     let uid = shard.uid_str();
-    if let Some(former) = cx.failovers.former_primary(uid, recorded, primary, roles.term) {
+    if let Some(former) = cx.shards.failovers.former_primary(uid, recorded, primary, roles.term) {
         let note = format!("Pod {primary} became the primary; before, it was {former}");
         let about = shard.object_ref(&());
         cx.events.of_pod(&about, primary, EventReason::PrimaryChanged, note).await;
@@ -48,7 +47,7 @@ fn remember_leader(cx: &Context, shard: &MultiShard, roles: &Roles) {
     let shard = ObjectRef::from_obj(shard);
     let leader =
         Leader { shard, shard_uid, cell: cell.to_owned(), term: roles.term, promised: roles.promised };
-    let mut leaders = cx.failovers.leaders.lock();
+    let mut leaders = cx.shards.failovers.leaders.lock();
     leaders.retain(|pod, known| known.shard != leader.shard || *pod == uid);
     leaders.insert(uid, leader);
 }
@@ -58,10 +57,11 @@ pub fn on_change(cx: &Arc<Context>, change: &Change) {
     if change.key.kind != "Pod" || !change.ends() || !cx.fence.is_open() {
         return;
     }
-    let Some(leader) = change.before.as_ref().and_then(|pod| cx.failovers.leaders.get(&pod.uid)) else {
+    let Some(leader) = change.before.as_ref().and_then(|pod| cx.shards.failovers.leaders.get(&pod.uid))
+    else {
         return;
     };
-    if cx.failovers.under_way.insert(&leader.shard_uid, ()).is_none() {
+    if cx.shards.failovers.under_way.insert(&leader.shard_uid, ()).is_none() {
         let (recovery, fence) = (recover(cx.clone(), leader, change.key.clone()), cx.fence.clone());
         tokio::spawn(async move {
             tokio::select! {
@@ -74,8 +74,8 @@ pub fn on_change(cx: &Arc<Context>, change: &Change) {
 
 /// Calls an orchestrator until it has replaced the primary.
 async fn recover(cx: Arc<Context>, leader: Leader, pod: ObjectKey) {
-    let _under_way = UnderWay { failovers: &cx.failovers, leader: &leader };
-    cx.shard_facts.update(&leader.shard_uid, ShardFacts::count_failover);
+    let _under_way = UnderWay { failovers: &cx.shards.failovers, leader: &leader };
+    cx.shards.facts.update(&leader.shard_uid, ShardFacts::count_failover);
     if let Some(shard) = cx.stores.shards.get(&leader.shard) {
         tracing::info!(pod = %pod.name, "the pod of the primary is terminating; multiorch is told");
         let note = format!(
@@ -97,9 +97,9 @@ async fn run_failover(cx: &Context, shard: &MultiShard, leader: &Leader, pod: &O
     let ending = cx.objects.get(pod).map(|pod| pod.uid);
     let cells = Mutex::new(cells(shard, &leader.cell));
     let failover = ShardFailover { cx, shard, leader, pod, ending, global, cells };
-    let started = Instant::now();
+    let started = cx.clock.moment();
     let end = call_until_led(&failover).await;
-    tracing::info!(shard = shard.name_any(), %end, elapsed = ?started.elapsed(), "multiorch was told");
+    tracing::info!(shard = shard.name_any(), %end, elapsed = ?cx.clock.moment().since(started), "multiorch was told");
 }
 
 /// Implements [`Failover`] with the running components of a shard.
@@ -128,7 +128,7 @@ impl Failover for ShardFailover<'_> {
     fn initializing(&self) -> Option<String> {
         let shards = self.cx.stores.shards.state();
         let is_initializing = |other: &&Arc<MultiShard>| {
-            is_initializing(other, self.shard) && has_running_pod(&rollout::pods(other, self.cx))
+            is_initializing(other, self.shard) && has_running_pod(&observe::pods(other, self.cx))
         };
         shards.iter().find(is_initializing).map(|other| other.name_any())
     }

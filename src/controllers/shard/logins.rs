@@ -9,6 +9,7 @@ mod passwords;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::time::Duration;
 
 use futures::future::join_all;
 use k8s_openapi::ByteString;
@@ -16,12 +17,12 @@ use kube::Resource;
 use multigres_crds::defaults;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, Truth};
-use multigres_planner::Reason;
 use multigres_planner::logins::{FoundRole, MONITOR, ROLES, RolePlan, WantedRole, plan, protection};
 use multigres_planner::password::StoredPassword;
+use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
 
-use super::superuser::change;
+use super::superuser::revert_manual_change;
 use crate::apply::OwnerReference;
 use crate::build::secrets::{monitor, role_connection};
 use crate::controllers::child::{secrets, topology};
@@ -30,6 +31,19 @@ use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 use crate::topology::Roles;
+
+/// Interval at which PostgreSQL is asked for the roles even if the spec and all Secrets are unchanged.
+const CHECK_INTERVAL: Duration = Duration::from_mins(10);
+
+/// A check in which the roles in PostgreSQL matched the spec.
+#[derive(Clone, Copy)]
+pub struct CheckedLogins {
+    /// Digest of the spec, passwords and connection Secrets of the roles.
+    digest: u64,
+    /// Digest of the versions of their Secrets, if it is known.
+    secrets: Option<u64>,
+    asked: Moment,
+}
 
 /// Content of a Secret.
 type SecretData = BTreeMap<String, ByteString>;
@@ -71,10 +85,12 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     if shard.spec.paused || roles.serving_writes != Truth::True {
         return LoginReport::default();
     }
-    change::revert_manual_change(shard, cx).await;
-    let owner = OwnerReference::to(shard);
+    revert_manual_change(shard, cx).await;
+    let remember = |checked| cx.shards.with(shard, |known| known.logins = checked);
+    let checked = cx.shards.with(shard, |known| known.logins);
+    let checked = checked.filter(|checked| cx.clock.moment().since(checked.asked) < CHECK_INTERVAL);
     let state = secrets::secrets_digest(shard, cx, &secrets_of(shard, &record.roles));
-    if cx.logins.are_unchanged(&owner.uid, state) {
+    if state.is_some() && checked.is_some_and(|checked| checked.secrets == state) {
         return LoginReport::default();
     }
     let (mut wanted, mut connections, mut troubles) = (Vec::new(), Vec::new(), Vec::new());
@@ -90,11 +106,12 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     }
     let protection = protection(&shard.spec);
     let digest = digest(record, &wanted, &connections, &protection);
-    if cx.logins.are_right(&owner.uid, digest, state.filter(|_| troubles.is_empty())) {
+    if let Some(checked) = checked.filter(|checked| checked.digest == digest) {
+        remember(Some(CheckedLogins { secrets: state.filter(|_| troubles.is_empty()), ..checked }));
         return LoginReport { roles: None, troubles };
     }
     // The spec may return to the one that was right before the next check confirms this change.
-    cx.logins.forget(&owner.uid);
+    remember(None);
     let changed = if wanted.is_empty() && before.is_empty() {
         // Restored data may have roles of its source. They stay as they are until the spec has roles.
         topology::execute(shard, cx, protection).await.map(|_| RolePlan::default())
@@ -118,7 +135,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     }
     let mut names = able_to_log_in(&wanted, before);
     if is_right {
-        cx.logins.record_right(&owner.uid, digest);
+        remember(Some(CheckedLogins { digest, secrets: None, asked: cx.clock.moment() }));
     } else {
         // A removed role stays in the status until its sessions have ended, so that the operator continues to check
         // it.

@@ -1,5 +1,7 @@
 //! Restores shards: before a shard gets pods, a Job creates its first backup from that of another shard.
 
+use std::mem;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Resource, ResourceExt};
@@ -12,7 +14,7 @@ use multigres_planner::Reason;
 use super::job_message;
 use crate::build::repository::Repository;
 use crate::build::restore::{self, REQUEST};
-use crate::controllers::child::wanted::{ChildPlan, RestoreReport, missing};
+use crate::controllers::child::wanted::{Wanted, missing};
 use crate::controllers::context::Context;
 use crate::events::EventReason;
 use crate::observe::{JobRun, ObjectKey, Observed};
@@ -24,6 +26,15 @@ pub const RESTORED: &str = "Restored";
 /// Time for which the Job of a successful restore is kept because of its log. It is then deleted, because its pod
 /// keeps the temporary volume, which is as large as that of an instance.
 const LOG_KEPT: SignedDuration = SignedDuration::from_hours(24);
+
+/// State of a shard's restore.
+#[derive(Debug, Default)]
+pub struct RestoreReport {
+    /// The condition `Restored`.
+    pub condition: Option<ConditionState>,
+    /// Reason why there are no pods yet.
+    pub trouble: Option<Trouble>,
+}
 
 /// The state that decides the next step of a restore.
 #[expect(clippy::struct_excessive_bools, reason = "each bool is an independent observation")]
@@ -83,8 +94,8 @@ impl RestoreSituation {
 }
 
 /// Holds back the pods of a shard until its data is restored, if `restoreFrom` is set.
-pub async fn plan(shard: &MultiShard, cx: &Context, plan: &mut ChildPlan) {
-    let Some(from) = shard.spec.restore_from.as_deref() else { return };
+pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> RestoreReport {
+    let Some(from) = shard.spec.restore_from.as_deref() else { return RestoreReport::default() };
     let namespace = shard.namespace_str();
     let name = shard.spec.names().restore();
     let key = |kind| ObjectKey::new(kind, namespace, &name);
@@ -102,34 +113,35 @@ pub async fn plan(shard: &MultiShard, cx: &Context, plan: &mut ChildPlan) {
     let step = situation.step();
     if let (RestoreStep::Create | RestoreStep::Await, Some(source)) = (step, &source) {
         let objects = restore::restore(shard, from, source);
-        plan.manifests.extend(missing(objects, step == RestoreStep::Await, volume.as_ref()));
+        wanted.manifests.extend(missing(objects, step == RestoreStep::Await, volume.as_ref()));
     }
     match step {
         // Keep the volume, so that another attempt can continue.
         RestoreStep::Await | RestoreStep::Fail => {
-            plan.kept.extend([key("Job"), key("PersistentVolumeClaim")]);
+            wanted.kept.extend([key("Job"), key("PersistentVolumeClaim")]);
         }
         RestoreStep::Start | RestoreStep::Ignore if !situation.is_log_old(cx.clock.now().0) => {
-            plan.kept.push(key("Job"));
+            wanted.kept.push(key("Job"));
         }
         _ => {}
     }
     let has_message = situation.job.is_some() && !situation.is_restored;
     let job_output = if has_message { job_message::read(cx, namespace, &name).await } else { None };
-    plan.restore = report(shard, from, step, job_output.as_deref());
+    let report = report(shard, from, step, job_output.as_deref());
     if step == RestoreStep::Start && !situation.is_restored {
-        announce(shard, cx, &plan.restore).await;
+        announce(shard, cx, &report).await;
     }
-    if plan.restore.trouble.is_some() {
-        plan.manifests.retain(|manifest| manifest.resource.kind != "StatefulSet");
+    if report.trouble.is_some() {
+        wanted.manifests.retain(|manifest| manifest.resource.kind != "StatefulSet");
     }
+    report
 }
 
 /// Publishes an Event about a restore that has just succeeded. The cached status may not show the success yet, so
 /// this can be called several times.
 async fn announce(shard: &MultiShard, cx: &Context, report: &RestoreReport) {
     let Some(condition) = &report.condition else { return };
-    if cx.announced_restores.insert(shard.uid_str(), ()).is_none() {
+    if !cx.shards.with(shard, |known| mem::replace(&mut known.is_restore_announced, true)) {
         cx.events.normal(&shard.object_ref(&()), EventReason::Restored, condition.message.clone()).await;
     }
 }
@@ -211,9 +223,11 @@ fn restored(shard: &MultiShard) -> Option<&Condition> {
 
 /// The condition of a paused shard, whose restore is not planned. It must not get lost, because it is the only
 /// record of a restore that has succeeded.
-pub fn while_paused(shard: &MultiShard) -> Option<ConditionState> {
-    let recorded = restored(shard).filter(|_| shard.spec.paused)?;
-    Some(ConditionState::new(RESTORED, true, Reason::Restored, recorded.message.clone()))
+pub fn while_paused(shard: &MultiShard) -> RestoreReport {
+    let kept = |recorded: &Condition| {
+        ConditionState::new(RESTORED, true, Reason::Restored, recorded.message.clone())
+    };
+    RestoreReport { condition: restored(shard).map(kept), trouble: None }
 }
 
 /// True if a shard has instances or volumes, or had data before.
@@ -373,18 +387,16 @@ mod tests {
     fn a_paused_shard_remains_restored() {
         let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
         let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
-        for (status, paused, expected) in
-            [("True", true, Some("Restored")), ("True", false, None), ("False", true, None)]
-        {
+        for (status, expected) in [("True", Some("Restored")), ("False", None)] {
             let condition = json!({
                 "type": RESTORED, "status": status, "reason": "Restored", "message": "from a backup",
                 "lastTransitionTime": "2026-11-30T02:00:00Z",
             });
             let mut report = MultiShardStatus::default();
             report.conditions.push(serde_json::from_value(condition).unwrap());
-            (shard.status, shard.spec.paused) = (Some(report), paused);
-            let kept = while_paused(&shard).map(|condition| condition.reason.as_str());
-            assert_eq!(kept, expected, "{status} {paused}");
+            shard.status = Some(report);
+            let kept = while_paused(&shard).condition.map(|condition| condition.reason.as_str());
+            assert_eq!(kept, expected, "{status}");
         }
     }
 }

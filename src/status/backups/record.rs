@@ -5,8 +5,9 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use multigres_crds::v1alpha1::{MultigresBackup, MultigresBackupStatus, ShardBackup};
 use multigres_planner::Reason;
+use multigres_planner::backup::limit::is_overdue;
 use multigres_planner::backup::part::{ShardId, failed, has_ended};
-use multigres_planner::backup::{BackupWait, is_overdue};
+use multigres_planner::shard::BackupWait;
 use multigres_webhooks::report::quote;
 
 use crate::status::{ConditionState, conditions};
@@ -91,7 +92,7 @@ fn progress(
         (Some(pod), _) => {
             Progress::Reconciling(Reason::BackupRunning, format!("Pod {pod} takes the backup."))
         }
-        (None, Some(wait)) => Progress::Reconciling(wait.reason, format!("Waiting: {}.", wait.message)),
+        (None, Some(wait)) => Progress::Reconciling(wait.reason(), format!("Waiting: {wait}.")),
         (None, None) => {
             Progress::Reconciling(Reason::Reconciling, "The backup is about to begin.".to_owned())
         }
@@ -237,8 +238,7 @@ mod tests {
 
     #[test]
     fn the_status_of_a_record_shows_the_reason_for_waiting() {
-        let wait =
-            BackupWait { reason: Reason::AwaitingRollout, message: "a pod is being replaced".to_owned() };
+        let wait = BackupWait::Step;
         let now = at("2026-11-30T02:10:00Z");
         let status_ = status(&record(), vec![], &shards(), Some(&wait), &now);
         assert_eq!(truths(&status_), [("Reconciling", "AwaitingRollout")]);

@@ -5,13 +5,13 @@ use std::time::SystemTime;
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
 use multigres_crds::v1alpha1::ReadSecret;
+use multigres_planner::Moment;
 use multigres_planner::logins::secret_digest;
-use tokio::time::Instant;
 
 use crate::memory::{Memories, PerObject};
 
 /// The last reading of each Secret, by the object whose pods use it.
-pub struct ReadSecrets(pub(super) PerObject<(Instant, Reading)>);
+pub struct ReadSecrets(pub(super) PerObject<(Moment, Reading)>);
 
 impl ReadSecrets {
     /// Creates an empty memory.

@@ -6,7 +6,6 @@ use serde_json::{Value, json};
 
 use self::server::Server;
 use super::*;
-use crate::clock::SystemClock;
 use crate::topology::Absent;
 
 mod broken;
@@ -16,6 +15,7 @@ mod foreign;
 mod logins;
 mod new_objects;
 mod pod_monitors;
+mod repairs;
 mod server;
 mod topology;
 
@@ -43,7 +43,6 @@ fn dependencies(client: Client, topology: impl Topology) -> Dependencies {
         fence: Fence::for_tests().0,
         environment: Environment::default(),
         topology: Arc::new(topology),
-        clock: Arc::new(SystemClock),
         server_clock: ServerClock::default(),
         metrics: Arc::new(Metrics::new()),
         cluster_index: Arc::default(),
@@ -104,7 +103,7 @@ async fn nothing_is_remembered_of_deleted_clusters() {
     assert!(stores.clusters.state().is_empty() && stores.shards.state().is_empty());
     assert!(stores.cells.state().is_empty() && stores.orch.state().is_empty());
     // The memories must not have been empty all the time.
-    for memory in ["objects", "statuses", "verified", "stalls", "passwords", "neighbourhood"] {
+    for memory in ["objects", "statuses", "verified", "clusters", "shards", "neighbourhood"] {
         assert!(most[memory] >= AT_ONCE / 2, "{memory}: {most:?}");
     }
     shutdown.cancel();

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, condition};
-use multigres_planner::Reason;
-use tokio::time::Instant;
+use multigres_planner::{Moment, Reason};
 
 use super::task_context;
 use super::tasks::TaskContext;
+use crate::controllers::child::roots;
 use crate::controllers::context::Context;
 use crate::events::EventReason;
 use crate::status::Trouble;
@@ -26,7 +26,7 @@ const PATIENCE: u32 = 10;
 #[derive(Debug, Default)]
 pub struct Mark {
     /// Start of the last check.
-    tried: Option<Instant>,
+    tried: Option<Moment>,
     state: State,
     /// Number of checks that have failed since the last answer.
     failures: u32,
@@ -42,9 +42,9 @@ enum State {
 }
 
 impl Mark {
-    fn is_due(&self, writes: bool) -> bool {
+    fn is_due(&self, writes: bool, now: Moment) -> bool {
         let interval = if writes || self.state != State::Own { FRESH } else { CHECK_INTERVAL };
-        self.tried.is_none_or(|tried| tried.elapsed() >= interval)
+        now.is_due(self.tried, interval)
     }
 
     /// Counts a failed check. Returns true if it is time to report the failures.
@@ -54,8 +54,8 @@ impl Mark {
     }
 
     /// Until a check has confirmed the owner again, it is unknown, also if the check is cancelled.
-    fn begin_check(&mut self) {
-        self.tried = Some(Instant::now());
+    fn begin_check(&mut self, now: Moment) {
+        self.tried = Some(now);
         if self.state == State::Own {
             self.state = State::Unknown;
         }
@@ -65,7 +65,7 @@ impl Mark {
 /// The problem if the prefix of a shard has a foreign mark. Until that is checked, the status counts.
 pub fn foreign_prefix(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
     shard.spec.backup.s3.as_ref()?;
-    let message = match cx.backups.known(shard.uid_str(), |known| known.mark.state.clone()) {
+    let message = match cx.shards.backups.known(shard.uid_str(), |known| known.mark.state.clone()) {
         State::Own => return None,
         State::Foreign(message) => message,
         State::Unknown => {
@@ -78,13 +78,13 @@ pub fn foreign_prefix(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
 
 /// The problem if the topology root or the prefix of a shard belongs to another cluster.
 pub fn stranger(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
-    cx.foreign_roots.get(shard.uid_str()).or_else(|| foreign_prefix(shard, cx))
+    roots::foreign(shard, cx).or_else(|| foreign_prefix(shard, cx))
 }
 
 /// True if the last check has confirmed that the backups belong to the shard. A volume always does.
 pub fn is_confirmed(shard: &MultiShard, cx: &Context) -> bool {
     shard.spec.backup.s3.is_none()
-        || cx.backups.known(shard.uid_str(), |known| known.mark.state == State::Own)
+        || cx.shards.backups.known(shard.uid_str(), |known| known.mark.state == State::Own)
 }
 
 /// Lets the primary check the mark, if that is due, or if the caller `writes` and the last check is not fresh. Returns
@@ -92,13 +92,15 @@ pub fn is_confirmed(shard: &MultiShard, cx: &Context) -> bool {
 pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, writes: bool) -> bool {
     let uid = shard.uid_str();
     let (Some(primary), Some(_)) = (&roles.primary, &shard.spec.backup.s3) else { return false };
-    if cx.foreign_roots.contains(uid) || !cx.backups.known(uid, |known| known.mark.is_due(writes)) {
+    if roots::foreign(shard, cx).is_some()
+        || !cx.shards.backups.known(uid, |known| known.mark.is_due(writes, cx.clock.moment()))
+    {
         return false;
     }
     if let Some(context) = task_context(shard, cx).await
-        && let Some(task) = cx.backups.begin(shard, &[primary], false)
+        && let Some(task) = cx.shards.backups.begin(shard, &[primary], false)
     {
-        cx.backups.known(uid, |known| known.mark.begin_check());
+        cx.shards.backups.known(uid, |known| known.mark.begin_check(cx.clock.moment()));
         context.clone().run(task, context.mark());
     }
     true
@@ -126,10 +128,10 @@ impl TaskContext {
 mod tests {
     use super::*;
 
-    #[tokio::test(start_paused = true)]
-    async fn a_mark_is_checked_again_before_a_write() {
+    #[test]
+    fn a_mark_is_checked_again_before_a_write() {
         let foreign = || State::Foreign(String::new());
-        assert!(Mark::default().is_due(false));
+        assert!(Mark::default().is_due(false, Moment::default()));
         for (state, minutes, writes, expected) in [
             (State::Own, 0, true, false),
             (State::Own, 1, true, true),
@@ -139,13 +141,16 @@ mod tests {
             (foreign(), 0, false, false),
             (foreign(), 1, false, true),
         ] {
-            let mark = Mark { tried: Some(Instant::now()), state, failures: 0 };
-            tokio::time::advance(Duration::from_mins(minutes)).await;
-            assert_eq!(mark.is_due(writes), expected, "{mark:?} after {minutes} min");
+            let mark = Mark { tried: Some(Moment::default()), state, failures: 0 };
+            assert_eq!(
+                mark.is_due(writes, Moment(Duration::from_mins(minutes))),
+                expected,
+                "{mark:?} after {minutes} min"
+            );
         }
         for (state, expected) in [(State::Own, State::Unknown), (foreign(), foreign())] {
             let mut mark = Mark { tried: None, state, failures: 0 };
-            mark.begin_check();
+            mark.begin_check(Moment::default());
             assert_eq!(mark.state, expected);
         }
     }

@@ -9,9 +9,9 @@ use kube::ResourceExt;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus};
+use multigres_planner::Moment;
 use multigres_planner::backup::limit::FullBackup;
-use multigres_planner::backup::{BackupWait, ROLLOUT_TIMEOUT, Rollout};
-use tokio::time::Instant;
+use multigres_planner::shard::{Activity, BackupTask, BackupWait, ROLLOUT_TIMEOUT};
 use tokio_util::sync::CancellationToken;
 
 use super::mark::Mark;
@@ -46,11 +46,11 @@ pub struct KnownBackups {
     /// The backups in the repository.
     pub listed: Option<Vec<StoredBackup>>,
     /// Time of the last attempt to list the backups. None if they have changed since.
-    pub list_tried: Option<Instant>,
+    pub list_tried: Option<Moment>,
     /// Time at which expiring backups last failed.
-    pub expiry_failed: Option<Instant>,
+    pub expiry_failed: Option<Moment>,
     /// Time since which changes to the pods have been waiting.
-    held_up: Option<Instant>,
+    held_up: Option<Moment>,
     /// Times at which backups ended, by id.
     pub ends: BTreeMap<String, Timestamp>,
     /// The last full backup that this process, or an earlier one, waited for.
@@ -60,7 +60,7 @@ pub struct KnownBackups {
     /// The last job whose pgBackRest was terminated, and how often this happened.
     told_to_end: Option<(String, usize)>,
     /// Pods whose poolers did not know their primary, and when they reported this.
-    pub unaware: BTreeMap<String, Instant>,
+    pub unaware: BTreeMap<String, Moment>,
     /// True once the existing MultigresBackups have been read.
     pub is_begun: bool,
     /// State of the WAL archive.
@@ -79,20 +79,27 @@ pub struct DueWork {
 }
 
 impl KnownBackups {
+    /// The task that a pooler executes for this process.
+    pub fn task(&self) -> Option<BackupTask> {
+        let task = self.task.as_ref()?;
+        let source = task.pods.first().filter(|_| task.is_backup);
+        Some(source.map_or(BackupTask::Other, |pod| BackupTask::Take(pod.name.to_string())))
+    }
+
     /// Returns the work that is due now. A rollout comes first, but only for a limited time: it may wait for an
     /// instance that is lost for good, and the archive would grow until its volume is full.
-    pub fn due_work(&mut self, rollout: Rollout) -> DueWork {
-        let is_quiet = match rollout {
-            Rollout::Idle => {
+    pub fn due_work(&mut self, activity: Activity, now: Moment) -> DueWork {
+        let is_quiet = match activity {
+            Activity::Idle => {
                 self.held_up = None;
                 true
             }
-            Rollout::Waits => self.held_up.get_or_insert_with(Instant::now).elapsed() > ROLLOUT_TIMEOUT,
-            Rollout::Steps => false,
+            Activity::Waits => now.since(*self.held_up.get_or_insert(now)) > ROLLOUT_TIMEOUT,
+            Activity::Steps => false,
         };
         let interval = if self.listed.is_some() { LIST_INTERVAL } else { ARCHIVE_INTERVAL };
-        let lists = is_quiet && is_due(self.list_tried, interval);
-        let may_expire = is_quiet && !lists && is_due(self.expiry_failed, LIST_INTERVAL);
+        let lists = is_quiet && now.is_due(self.list_tried, interval);
+        let may_expire = is_quiet && !lists && now.is_due(self.expiry_failed, LIST_INTERVAL);
         let expires = self.listed.as_ref().filter(|_| may_expire);
         DueWork { lists, expires: expires.cloned() }
     }
@@ -111,20 +118,15 @@ impl KnownBackups {
     }
 }
 
-/// True if something was never tried, or not within the last interval.
-fn is_due(tried: Option<Instant>, interval: Duration) -> bool {
-    tried.is_none_or(|tried| tried.elapsed() >= interval)
-}
-
 /// State of a shard's WAL archive.
 #[derive(Clone, Debug, Default)]
 pub struct Archive {
     /// Time of the last attempt to check it.
-    tried: Option<Instant>,
+    tried: Option<Moment>,
     /// Time of the last check that succeeded.
-    pub seen: Option<Instant>,
+    pub seen: Option<Moment>,
     /// The segment that cannot be archived, and the time since which archiving has failed.
-    pub failed: Option<(String, Instant)>,
+    pub failed: Option<(String, Moment)>,
 }
 
 /// A task that a pooler executes.
@@ -155,16 +157,16 @@ impl Drop for PoolerTask {
 
 impl Archive {
     /// True if the caller must check the archive now. A check that fails is not repeated at once.
-    pub fn begin_check(&mut self) -> bool {
-        let begins = is_due(self.tried, ARCHIVE_INTERVAL);
+    pub fn begin_check(&mut self, now: Moment) -> bool {
+        let begins = now.is_due(self.tried, ARCHIVE_INTERVAL);
         if begins {
-            self.tried = Some(Instant::now());
+            self.tried = Some(now);
         }
         begins
     }
 
     /// Records the result of a check: the segment that cannot be archived, if any.
-    pub fn record_check(&mut self, failed: Option<String>, now: Instant) {
+    pub fn record_check(&mut self, failed: Option<String>, now: Moment) {
         self.seen = Some(now);
         let since = self.failed.as_ref().map_or(now, |(_, since)| *since);
         self.failed = failed.map(|segment| (segment, since));
@@ -172,16 +174,16 @@ impl Archive {
 
     /// The segment that cannot be archived, if this has lasted longer than the given time. PostgreSQL retries every
     /// minute.
-    pub fn failing(&self, longer_than: Duration) -> Option<&str> {
+    pub fn failing(&self, longer_than: Duration, now: Moment) -> Option<&str> {
         self.failed
             .as_ref()
-            .filter(|(_, since)| since.elapsed() >= longer_than)
+            .filter(|(_, since)| now.since(*since) >= longer_than)
             .map(|(segment, _)| segment.as_str())
     }
 
     /// True until the archive was checked for long enough to know if WAL is archived.
-    pub fn is_unknown(&self, longer_than: Duration) -> bool {
-        self.seen.is_none() || (self.failed.is_some() && self.failing(longer_than).is_none())
+    pub fn is_unknown(&self, longer_than: Duration, now: Moment) -> bool {
+        self.seen.is_none() || (self.failed.is_some() && self.failing(longer_than, now).is_none())
     }
 }
 
@@ -221,18 +223,6 @@ impl Backups {
     /// Reads or changes the state of a shard.
     pub fn known<T>(&self, shard: &str, read: impl FnOnce(&mut KnownBackups) -> T) -> T {
         self.shards.update(shard, read)
-    }
-
-    /// True if a pooler of the shard executes a task for this process.
-    pub fn is_busy(&self, shard: &str) -> bool {
-        self.shards.lock().get(shard).is_some_and(|known| known.task.is_some())
-    }
-
-    /// The pod of a shard that takes a backup for this process.
-    pub fn taking(&self, shard: &str) -> Option<String> {
-        let shards = self.shards.lock();
-        let task = shards.get(shard)?.task.as_ref().filter(|task| task.is_backup)?;
-        Some(task.pods.first()?.name.to_string())
     }
 
     /// Stores the reason why no backup of a shard starts. Returns true if it is a new one.
@@ -277,44 +267,40 @@ impl Backups {
 
 #[cfg(test)]
 mod tests {
-    use tokio::time::advance;
-
     use super::*;
 
-    #[tokio::test(start_paused = true)]
-    async fn backups_expire_even_if_a_rollout_is_stuck() {
+    fn minute(minute: u64) -> Moment {
+        Moment(Duration::from_mins(minute))
+    }
+
+    #[test]
+    fn backups_expire_even_if_a_rollout_is_stuck() {
         let mut known = KnownBackups { listed: Some(Vec::new()), ..KnownBackups::default() };
-        let mut tidies = |rollout| {
-            known.list_tried = Some(Instant::now());
-            known.due_work(rollout).expires.is_some()
+        let mut tidies = |activity, at| {
+            known.list_tried = Some(minute(at));
+            known.due_work(activity, minute(at)).expires.is_some()
         };
-        assert!(tidies(Rollout::Idle));
-        assert!(!tidies(Rollout::Waits) && !tidies(Rollout::Steps));
-        advance(ROLLOUT_TIMEOUT).await;
-        assert!(!tidies(Rollout::Waits));
-        advance(Duration::from_secs(1)).await;
-        assert!(tidies(Rollout::Waits) && !tidies(Rollout::Steps));
+        assert!(tidies(Activity::Idle, 0));
+        assert!(!tidies(Activity::Waits, 0) && !tidies(Activity::Steps, 0) && !tidies(Activity::Waits, 30));
+        assert!(tidies(Activity::Waits, 31) && !tidies(Activity::Steps, 31));
         // Another rollout gets the full time again.
-        assert!(tidies(Rollout::Idle) && !tidies(Rollout::Waits));
+        assert!(tidies(Activity::Idle, 31) && !tidies(Activity::Waits, 31));
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_failed_expiry_is_retried_after_an_interval() {
+    #[test]
+    fn a_failed_expiry_is_retried_after_an_interval() {
         let mut known = KnownBackups { listed: Some(Vec::new()), ..KnownBackups::default() };
-        (known.list_tried, known.expiry_failed) = (Some(Instant::now()), Some(Instant::now()));
-        assert_eq!(known.due_work(Rollout::Idle).expires, None);
-        advance(LIST_INTERVAL).await;
-        known.list_tried = Some(Instant::now());
-        assert_eq!(known.due_work(Rollout::Idle).expires, Some(Vec::new()));
+        (known.list_tried, known.expiry_failed) = (Some(minute(4)), Some(minute(0)));
+        assert_eq!(known.due_work(Activity::Idle, minute(4)).expires, None);
+        assert_eq!(known.due_work(Activity::Idle, minute(5)).expires, Some(Vec::new()));
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_failed_check_of_the_archive_is_retried_after_an_interval() {
+    #[test]
+    fn a_failed_check_of_the_archive_is_retried_after_an_interval() {
         let mut archive = Archive::default();
-        assert!(archive.begin_check());
-        assert!(!archive.begin_check() && archive.is_unknown(ARCHIVE_INTERVAL));
-        advance(ARCHIVE_INTERVAL).await;
-        assert!(archive.begin_check());
+        assert!(archive.begin_check(minute(0)));
+        assert!(!archive.begin_check(minute(0)) && archive.is_unknown(ARCHIVE_INTERVAL, minute(0)));
+        assert!(archive.begin_check(minute(1)));
     }
 
     #[test]
@@ -326,15 +312,17 @@ mod tests {
         assert_eq!([repeats("first"), repeats("second")], [REPEATS, REPEATS]);
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_failing_archive_is_reported_after_a_while() {
-        let (mut archive, minute) = (Archive::default(), Duration::from_mins(1));
-        assert!(archive.is_unknown(minute));
-        archive.record_check(Some("1".to_owned()), Instant::now());
-        assert!(archive.is_unknown(minute) && archive.failing(minute).is_none());
-        advance(minute).await;
-        assert!(!archive.is_unknown(minute) && archive.failing(minute) == Some("1"));
-        archive.record_check(None, Instant::now());
-        assert!(!archive.is_unknown(minute) && archive.failing(minute).is_none());
+    #[test]
+    fn a_failing_archive_is_reported_after_a_while() {
+        let mut archive = Archive::default();
+        let state = |archive: &Archive, at| {
+            let (limit, now) = (Duration::from_mins(1), minute(at));
+            (archive.is_unknown(limit, now), archive.failing(limit, now) == Some("1"))
+        };
+        assert_eq!(state(&archive, 0), (true, false));
+        archive.record_check(Some("1".to_owned()), minute(0));
+        assert_eq!([state(&archive, 0), state(&archive, 1)], [(true, false), (false, true)]);
+        archive.record_check(None, minute(1));
+        assert_eq!(state(&archive, 1), (false, false));
     }
 }

@@ -9,9 +9,8 @@ use kube::runtime::reflector::ObjectRef;
 use kube::{Client, Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, ShardBackup, Truth};
-use multigres_planner::Reason;
-use multigres_planner::backup::BackupWait;
 use multigres_planner::backup::part::ShardId;
+use multigres_planner::shard::BackupWait;
 use serde_json::json;
 
 use crate::api_error;
@@ -33,13 +32,13 @@ const ATTEMPTS: usize = 5;
 pub struct Records {
     pub client: Client,
     pub stores: Stores,
-    pub clock: Arc<dyn Clock>,
+    pub clock: Clock,
 }
 
 impl Records {
     /// Uses the client, the caches and the clock of the controllers.
     pub fn of(cx: &Context) -> Self {
-        Self { client: cx.client.clone(), stores: cx.stores.clone(), clock: cx.clock.clone() }
+        Self { client: cx.client.clone(), stores: cx.stores.clone(), clock: cx.clock }
     }
 
     /// Changes the status of a MultigresBackup, unless it has finished or was deleted. Returns the object if the
@@ -131,7 +130,7 @@ pub fn of_database(stores: &Stores, record: &MultigresBackup) -> Vec<Arc<MultiSh
 impl Controlled for MultigresBackup {
     /// Triggers the controllers of the shards, which take the backups, and reports their state.
     async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
-        cx.backups.note_record(&self);
+        cx.shards.backups.note_record(&self);
         let has_ended = self.status.as_ref().is_some_and(MultigresBackupStatus::has_ended);
         let shards = of_database(&cx.stores, &self);
         if has_ended || self.metadata.deletion_timestamp.is_some() {
@@ -140,8 +139,9 @@ impl Controlled for MultigresBackup {
         for shard in &shards {
             cx.stores.shards.waker.wake(ObjectRef::from_obj(shard.as_ref()));
         }
-        let wait =
-            shards.iter().find_map(|shard| held_back(shard).or_else(|| cx.backups.wait(shard.uid_str())));
+        let wait = shards
+            .iter()
+            .find_map(|shard| held_back(shard).or_else(|| cx.shards.backups.wait(shard.uid_str())));
         let reference = ObjectRef::from_obj(self.as_ref());
         let uid = self.uid_str();
         Records::of(&cx).update(&reference, uid, wait.as_ref(), |_| {}).await?;
@@ -151,14 +151,8 @@ impl Controlled for MultigresBackup {
 
 /// The reason why no backup of the shard is attempted.
 fn held_back(shard: &MultiShard) -> Option<BackupWait> {
-    let (reason, message) = if shard.spec.paused {
-        (Reason::Paused, "the cluster is paused")
-    } else if shard.status.as_ref().is_none_or(|status| status.initialized != Truth::True) {
-        (Reason::Unavailable, "the database has no data yet")
-    } else {
-        return None;
-    };
-    Some(BackupWait { reason, message: message.to_owned() })
+    let has_data = shard.status.as_ref().is_some_and(|status| status.initialized == Truth::True);
+    if shard.spec.paused { Some(BackupWait::Paused) } else { (!has_data).then_some(BackupWait::NoData) }
 }
 
 /// Text of an error and its causes.
@@ -169,6 +163,7 @@ pub fn in_words(error: &Error) -> String {
 #[cfg(test)]
 mod tests {
     use multigres_crds::v1alpha1::MultiShardStatus;
+    use multigres_planner::Reason;
 
     use super::*;
 
@@ -177,7 +172,7 @@ mod tests {
         let cluster =
             serde_saphyr::from_str(include_str!("../../../../tests/samples/two-cells.yaml")).unwrap();
         let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
-        let reason = |shard: &MultiShard| held_back(shard).map(|wait| wait.reason);
+        let reason = |shard: &MultiShard| held_back(shard).map(|wait| wait.reason());
         assert_eq!(reason(&shard), Some(Reason::Unavailable));
         shard.status = Some(MultiShardStatus { initialized: Truth::True, ..MultiShardStatus::default() });
         assert_eq!(reason(&shard), None);

@@ -65,7 +65,7 @@ async fn overtake(cx: &Context, record: &MultigresBackup, now: Timestamp) {
         if overtaken(record, known, &key, now).is_none() {
             continue;
         }
-        cx.backups.known(shard.uid_str(), |known| known.failed = Some(now));
+        cx.shards.backups.known(shard.uid_str(), |known| known.failed = Some(now));
         let fail = |parts: &mut Vec<ShardBackup>| {
             if let Some(failed) = overtaken(record, parts, &key, now) {
                 parts.retain(|part| !key.is_of(part));

@@ -13,10 +13,9 @@ use kube::Resource;
 use kube::runtime::events::EventType;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::v1alpha1::{MultiShardSpec, MultigresBackup, ShardBackup, Truth};
-use multigres_planner::backup::is_overdue;
-use multigres_planner::backup::limit::{self, FullBackup};
+use multigres_planner::backup::limit::{self, FullBackup, is_overdue};
 use multigres_planner::backup::part::{self, Attempt, ShardId};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use super::leader;
 use super::memory::{Backups, PoolerTask};
@@ -146,7 +145,7 @@ impl TaskContext {
         let (pooler, from_primary) = (order.pooler.clone(), order.from_primary);
         let type_ = order.record.spec.type_.as_str();
         let backup = BackupOrder { pooler, from_primary, type_, job: job.to_owned() };
-        let began = Instant::now();
+        let began = self.records.clock.moment();
         let error = match self.topology.back_up(&self.global, &backup).await {
             Ok(id) => {
                 let found = self.topology.find_backup(&self.global, &order.pooler, job).await;
@@ -160,12 +159,16 @@ impl TaskContext {
         let now = self.topology.roles(&self.global, &self.shard).await;
         let is_led = is_led_as_before(order, before, &now);
         if error.why().contains(UNAWARE) {
-            self.backups.known(&self.uid, |known| known.unaware.insert(order.pod.clone(), Instant::now()));
+            self.backups.known(&self.uid, |known| {
+                known.unaware.insert(order.pod.clone(), self.records.clock.moment())
+            });
             return TaskOutcome::Open;
         }
         let may_repeat = || self.backups.known(&self.uid, |known| known.may_repeat(job));
         match error {
-            Error::Refused { why, .. } if is_led => refused(&why, began.elapsed(), may_repeat),
+            Error::Refused { why, .. } if is_led => {
+                refused(&why, self.records.clock.moment().since(began), may_repeat)
+            }
             _ => TaskOutcome::Open,
         }
     }
@@ -268,7 +271,7 @@ impl TaskContext {
 
     /// Lists the backups in the repository.
     pub async fn list(self) {
-        self.backups.known(&self.uid, |known| known.list_tried = Some(Instant::now()));
+        self.backups.known(&self.uid, |known| known.list_tried = Some(self.records.clock.moment()));
         let listed = self.topology.backups(&self.global, &self.shard);
         let Some(listed) = self.while_led(None, listed).await else { return };
         match listed {
@@ -302,7 +305,8 @@ impl TaskContext {
                 }
             }
             Err(error) => {
-                self.backups.known(&self.uid, |known| known.expiry_failed = Some(Instant::now()));
+                self.backups
+                    .known(&self.uid, |known| known.expiry_failed = Some(self.records.clock.moment()));
                 let note = format!("Old backups could not be removed: {}", cause(error.why()));
                 self.events.warning(&self.about, EventReason::BackupsNotExpired, note).await;
             }
@@ -350,7 +354,7 @@ mod tests {
     use multigres_crds::v1alpha1::{MultigresBackupSpec, MultigresBackupStatus};
 
     use super::*;
-    use multigres_planner::backup::GIVE_UP;
+    use multigres_planner::backup::limit::GIVE_UP;
 
     fn order(pod: &str, from_primary: bool) -> Order {
         Order {

@@ -1,8 +1,6 @@
 //! Applies a changed password of the superuser to PostgreSQL.
 //!
-//! Poolers read the password only when they start, so the pods are replaced afterwards, one at a time. Until then,
-//! poolers work with their existing connections, and lose the last ones within hours. So the password is changed
-//! only while all pods can be replaced:
+//! The planner decides when. Then:
 //!
 //! 1. The status gets the version of the Secret, which is part of the pod template. So the pods are replaced even
 //!    if the operator is restarted in the middle.
@@ -11,14 +9,13 @@
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Resource, ResourceExt};
-use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, SecretKeyReference, Truth};
 use multigres_planner::Reason;
 use multigres_planner::logins::{is_verifier_of, set_password};
+use multigres_planner::shard::Wait;
 
 use crate::controllers::child::topology;
 use crate::controllers::context::Context;
-use crate::controllers::shard::rollout;
 use crate::events::EventReason;
 use crate::status::Trouble;
 
@@ -44,42 +41,82 @@ pub async fn accepts(shard: &MultiShard, cx: &Context, password: &str) -> Result
     Ok(Some(verifier.is_some_and(|verifier| is_verifier_of(&verifier, password))))
 }
 
-/// Makes PostgreSQL accept the password of a Secret. Returns true once it does, and None if no primary serves.
-/// `is_new` is true if pods were started with another password, even if PostgreSQL already accepts this one.
-pub async fn apply(
+/// The state of a changed password.
+#[derive(Clone, Debug)]
+pub enum Change {
+    /// PostgreSQL has it.
+    Done,
+    /// PostgreSQL has it, but the pods do not have the version of its Secret in their template.
+    Unrecorded,
+    /// PostgreSQL can get this password.
+    Possible(String),
+    /// PostgreSQL cannot get it now. The problem says more, if a primary serves.
+    Blocked(Option<Trouble>),
+}
+
+/// Compares the password of a Secret with that in PostgreSQL. None if no primary serves. `is_new` is true if pods were
+/// started with another password, even if PostgreSQL already accepts this one.
+pub async fn review(
     shard: &MultiShard,
     cx: &Context,
     secret: &Secret,
     password: &str,
     is_new: bool,
-) -> Result<Option<bool>, Trouble> {
-    let Some(is_accepted) = accepts(shard, cx, password).await? else { return Ok(None) };
-    if is_accepted && !is_new {
-        return Ok(Some(true));
+) -> Option<Change> {
+    Some(match accepts(shard, cx, password).await.transpose()? {
+        Err(trouble) => Change::Blocked(Some(trouble)),
+        Ok(true) if is_new && !is_recorded(shard, secret) => Change::Unrecorded,
+        Ok(true) => Change::Done,
+        Ok(false) if is_usable(password) => Change::Possible(password.to_owned()),
+        Ok(false) => Change::Blocked(Some(mismatch(shard, UNUSABLE, true))),
+    })
+}
+
+fn is_recorded(shard: &MultiShard, secret: &Secret) -> bool {
+    shard.status.as_ref().and_then(|status| status.password_version.as_ref())
+        == secret.metadata.resource_version.as_ref()
+}
+
+/// Lets the next status record the version of a Secret.
+pub fn record(shard: &MultiShard, cx: &Context, secret: &Secret) {
+    cx.shards.with(shard, |known| known.password.version = secret.resource_version());
+}
+
+/// Takes the next step of a change. Returns true once PostgreSQL has the password.
+pub async fn apply(
+    shard: &MultiShard,
+    cx: &Context,
+    secret: &Secret,
+    password: &str,
+) -> Result<bool, Trouble> {
+    if !is_recorded(shard, secret) {
+        record(shard, cx, secret);
+        return Ok(false);
     }
-    if !is_accepted {
-        check(shard, cx, password).await?;
-    }
-    let recorded = shard.status.as_ref().and_then(|status| status.password_version.as_ref());
-    if recorded != secret.metadata.resource_version.as_ref() {
-        let version = secret.resource_version().unwrap_or_default();
-        cx.passwords.record_version(shard.uid_str(), version);
-        return Ok(Some(false));
-    }
-    if !is_accepted {
-        change(shard, cx, secret, password).await?;
-    }
-    Ok(Some(true))
+    cx.topology.open_connections(&topology::of_shard(shard, cx).await?, &shard.spec).await;
+    topology::execute(shard, cx, set_password(SUPERUSER, password)).await?;
+    let note = format!(
+        "PostgreSQL has the password of Secret {}: pods are replaced one at a time, because they read it only when they start",
+        secret.name_any()
+    );
+    cx.events.normal(&shard.object_ref(&()), EventReason::PasswordChanged, note).await;
+    Ok(true)
 }
 
 /// Sets the right password again if somebody has changed it in PostgreSQL. The pods still have it, so none is replaced.
 /// After a failure, the next check tries again.
 pub async fn revert_manual_change(shard: &MultiShard, cx: &Context) {
-    if cx.passwords.begin_check(shard.uid_str(), shard.metadata.generation)
-        && let Ok(Some(verifier)) = topology::execute(shard, cx, VERIFIER.to_owned()).await
-        && let Some(password) = cx.passwords.contradicting(shard.uid_str(), &verifier)
-        && topology::execute(shard, cx, set_password(SUPERUSER, &password)).await.is_ok()
+    if !cx
+        .shards
+        .with(shard, |known| known.password.begin_check(shard.metadata.generation, cx.clock.moment()))
     {
+        return;
+    }
+    let Ok(Some(verifier)) = topology::execute(shard, cx, VERIFIER.to_owned()).await else { return };
+    let Some(password) = cx.shards.with(shard, |known| known.password.to_compare(&verifier)) else { return };
+    if is_verifier_of(&verifier, &password) {
+        cx.shards.with(shard, |known| known.password.record_match(verifier));
+    } else if topology::execute(shard, cx, set_password(SUPERUSER, &password)).await.is_ok() {
         let note = format!(
             "The password of {SUPERUSER} was changed in PostgreSQL and reverted; to change it, edit Secret {}",
             shard.spec.password.secret_key_ref.name
@@ -88,31 +125,25 @@ pub async fn revert_manual_change(shard: &MultiShard, cx: &Context) {
     }
 }
 
-async fn change(shard: &MultiShard, cx: &Context, secret: &Secret, password: &str) -> Result<(), Trouble> {
-    let access = topology::of_shard(shard, cx).await?;
-    cx.topology.open_connections(&access, &shard.spec).await;
-    topology::execute(shard, cx, set_password(SUPERUSER, password)).await?;
-    let note = format!(
-        "PostgreSQL has the password of Secret {}: pods are replaced one at a time, because they read it only when they start",
-        secret.name_any()
+/// Reports a changed password that PostgreSQL does not have yet. Without a primary, only a person can solve this.
+pub fn pending(shard: &MultiShard, wait: Option<&Wait>) -> Trouble {
+    if let Some(wait) = wait {
+        let why = format!("PostgreSQL gets the new password once all pods can be replaced: {wait}");
+        return mismatch(shard, &why, wait.reason() == Reason::AwaitingQuorum);
+    }
+    let why = format!(
+        "PostgreSQL gets the new password as soon as a primary serves. If none does, because pods were restarted in the \
+         meantime, write the former password back and delete these pods. Secret {} has it, unless the password is your \
+         own.",
+        shard.spec.published_as().connection()
     );
-    cx.events.normal(&shard.object_ref(&()), EventReason::PasswordChanged, note).await;
-    Ok(())
+    mismatch(shard, &why, !is_possible(shard))
 }
 
-/// Checks that the pods can use a password, and that all of them can be replaced.
-async fn check(shard: &MultiShard, cx: &Context, password: &str) -> Result<(), Trouble> {
+fn mismatch(shard: &MultiShard, why: &str, lasting: bool) -> Trouble {
     let SecretKeyReference { name, key } = &shard.spec.password.secret_key_ref;
-    let trouble = |why: &str, lasting| {
-        let message = format!("Key {key} of Secret {name} was changed. {why}");
-        Err(Trouble { reason: Reason::PasswordMismatch, message, lasting })
-    };
-    if !is_usable(password) {
-        return trouble(UNUSABLE, true);
-    }
-    let Some(wait) = rollout::obstacle(shard, cx).await else { return Ok(()) };
-    let why = format!("PostgreSQL gets the new password once all pods can be replaced: {}", wait.message);
-    trouble(&why, wait.reason == Reason::AwaitingQuorum)
+    let message = format!("Key {key} of Secret {name} was changed. {why}");
+    Trouble { reason: Reason::PasswordMismatch, message, lasting }
 }
 
 /// The problem with a password that a shard without a primary cannot start with.

@@ -1,14 +1,12 @@
-//! The passwords of superusers that are known to be right.
+//! The password of a shard's superuser that is known to be right.
 
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Secret;
-use multigres_planner::logins::is_verifier_of;
+use multigres_planner::Moment;
 use multigres_planner::password::StoredPassword;
-use tokio::time::Instant;
 
 use crate::apply::MANAGER;
-use crate::memory::{Memories, PerObject};
 
 /// The key of the password in a connection Secret.
 const PASSWORD: &str = "password";
@@ -23,88 +21,54 @@ struct RightPassword {
     /// The verifier that matched it last, because comparing one is expensive.
     verifier: Option<String>,
     /// Generation of the shard and time at which PostgreSQL was last asked.
-    asked: Option<(Option<i64>, Instant)>,
+    asked: Option<(Option<i64>, Moment)>,
 }
 
-/// The passwords of the shards.
-pub struct Passwords {
-    /// The passwords that are known to be right, so that their Secrets are not compared again.
-    right: PerObject<RightPassword>,
-    /// Versions of changed Secrets that the statuses must record.
-    versions: PerObject<String>,
-    /// Digests of the states in which the Secrets of the shards were right.
-    right_states: PerObject<u64>,
+/// The password of a shard.
+#[derive(Default)]
+pub struct KnownPassword {
+    right: Option<RightPassword>,
+    /// Digest of the Secrets when they were last right, so that they are not read again.
+    pub digest: Option<u64>,
+    /// Version of a changed Secret that the status must record.
+    pub version: Option<String>,
 }
 
-impl Passwords {
-    /// Creates an empty memory.
-    pub fn new(memories: &Memories) -> Self {
-        Self {
-            right: PerObject::new(memories, "passwords"),
-            versions: PerObject::new(memories, "password versions"),
-            right_states: PerObject::new(memories, "settled passwords"),
-        }
-    }
-
-    /// True if this password is known to be right.
-    pub fn is_right(&self, shard: &str, password: &str) -> bool {
-        self.right.lock().get(shard).is_some_and(|right| right.password == password)
+impl KnownPassword {
+    /// The password that is known to be right.
+    pub fn right(&self) -> Option<&str> {
+        self.right.as_ref().map(|right| right.password.as_str())
     }
 
     /// Records that this password is right.
-    pub fn record_right(&self, shard: &str, password: &str) {
-        self.right.insert(shard, RightPassword { password: password.to_owned(), ..RightPassword::default() });
+    pub fn record_right(&mut self, password: &str) {
+        self.right = Some(RightPassword { password: password.to_owned(), ..RightPassword::default() });
     }
 
-    /// True if the right password of a shard is known.
-    pub fn is_known(&self, shard: &str) -> bool {
-        self.right.contains(shard)
-    }
-
-    /// Forgets the right password of a shard, because it is being changed or in doubt.
-    pub fn forget(&self, shard: &str) {
-        self.right.remove(shard);
-        self.right_states.remove(shard);
+    /// Forgets the right password. Pods may already run with that of a changed Secret, which must not be reverted.
+    pub fn forget(&mut self) {
+        (self.right, self.digest) = (None, None);
     }
 
     /// True if it is time to compare the right password with that in PostgreSQL: once for each generation of the shard,
     /// and then regularly.
-    pub fn begin_check(&self, shard: &str, generation: Option<i64>) -> bool {
-        let is_recent = |(of, at): (Option<i64>, Instant)| of == generation && at.elapsed() < CHECK_INTERVAL;
-        let mut shards = self.right.lock();
-        let due = shards.get_mut(shard).filter(|right| !right.asked.is_some_and(is_recent));
-        due.map(|right| right.asked = Some((generation, Instant::now()))).is_some()
+    pub fn begin_check(&mut self, generation: Option<i64>, now: Moment) -> bool {
+        let is_recent = |(of, at): (Option<i64>, Moment)| of == generation && now.since(at) < CHECK_INTERVAL;
+        let due = self.right.as_mut().filter(|right| !right.asked.is_some_and(is_recent));
+        due.map(|right| right.asked = Some((generation, now))).is_some()
     }
 
-    /// The right password, if this verifier belongs to another one.
-    pub fn contradicting(&self, shard: &str, verifier: &str) -> Option<String> {
-        let is_new = |right: &&RightPassword| right.verifier.as_deref() != Some(verifier);
-        let password = self.right.lock().get(shard).filter(is_new)?.password.clone();
-        if !is_verifier_of(verifier, &password) {
-            return Some(password);
+    /// The right password, unless this verifier has matched it before.
+    pub fn to_compare(&self, verifier: &str) -> Option<String> {
+        let right = self.right.as_ref().filter(|right| right.verifier.as_deref() != Some(verifier))?;
+        Some(right.password.clone())
+    }
+
+    /// Records that a verifier matches the right password.
+    pub fn record_match(&mut self, verifier: String) {
+        if let Some(right) = &mut self.right {
+            right.verifier = Some(verifier);
         }
-        self.right.lock().get_mut(shard)?.verifier = Some(verifier.to_owned());
-        None
-    }
-
-    /// Stores the version of a changed Secret for the next status.
-    pub fn record_version(&self, shard: &str, version: String) {
-        self.versions.insert(shard, version);
-    }
-
-    /// The version of the Secret that was changed last.
-    pub fn version(&self, shard: &str) -> Option<String> {
-        self.versions.get(shard)
-    }
-
-    /// Stores the state in which the Secrets of a shard are right.
-    pub fn record_state(&self, shard: &str, state: u64) {
-        self.right_states.insert(shard, state);
-    }
-
-    /// The last state in which the Secrets of a shard were right.
-    pub fn right_state(&self, shard: &str) -> Option<u64> {
-        self.right_states.get(shard)
     }
 }
 
@@ -125,24 +89,21 @@ mod tests {
 
     use super::*;
 
-    #[tokio::test(start_paused = true)]
-    async fn only_a_right_password_is_compared_with_postgresql() {
-        let passwords = Passwords::new(&Memories::default());
-        assert!(!passwords.begin_check("a", Some(1)));
-        passwords.record_right("a", "secret");
-        for (seconds, generation, is_due) in [(0, 1, true), (59, 1, false), (1, 1, true), (0, 2, true)] {
-            tokio::time::advance(Duration::from_secs(seconds)).await;
-            assert_eq!(passwords.begin_check("a", Some(generation)), is_due, "{seconds} {generation}");
+    #[test]
+    fn only_a_right_password_is_compared_with_postgresql() {
+        let (mut known, at) = (KnownPassword::default(), |second| Moment(Duration::from_secs(second)));
+        assert!(!known.begin_check(Some(1), at(0)));
+        known.record_right("secret");
+        for (second, generation, is_due) in [(0, 1, true), (59, 1, false), (60, 1, true), (60, 2, true)] {
+            assert_eq!(known.begin_check(Some(generation), at(second)), is_due, "{second} {generation}");
         }
-        let verifier = |password: &[u8]| postgres_protocol::password::scram_sha_256(password);
-        let (right, wrong) = (verifier(b"secret"), verifier(b"by hand"));
-        for (verifier, expected) in
-            [(&right, None), (&right, None), (&wrong, Some("secret")), (&String::new(), Some("secret"))]
-        {
-            assert_eq!(passwords.contradicting("a", verifier).as_deref(), expected);
-        }
-        passwords.forget("a");
-        assert!(!passwords.begin_check("a", Some(3)) && passwords.contradicting("a", &wrong).is_none());
+        known.record_match("verifier".to_owned());
+        assert_eq!(
+            [known.to_compare("verifier"), known.to_compare("by hand")],
+            [None, Some("secret".to_owned())]
+        );
+        known.forget();
+        assert!(!known.begin_check(Some(3), at(60)) && known.to_compare("by hand").is_none());
     }
 
     fn connection(owners: &[(&str, &str)]) -> Secret {

@@ -192,6 +192,10 @@ impl Server {
                 Some(object) => json_of(StatusCode::OK, &object),
                 None => missing(),
             },
+            _ if target.subresource.as_deref() == Some("eviction") => match state.remove(&key) {
+                Some(_) => json_of(StatusCode::CREATED, &json!({"kind": "Status", "status": "Success"})),
+                None => missing(),
+            },
             _ if target.subresource.is_some() => state.write_status(&key, &body),
             _ => state.apply(key, body),
         }

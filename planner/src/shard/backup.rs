@@ -1,0 +1,197 @@
+//! Plans the next step of a shard's backups.
+//!
+//! Multigres v0.1.0 aborts a backup when another one of the shard starts, or when its caller stops waiting. So a
+//! shard has one backup at a time, and each attempt is recorded before it starts. If an attempt is recorded that
+//! this process does not wait for, because another process started it or the connection broke, the pooler is first
+//! asked about its result. The pooler answers only after the backup has ended. So a MultigresBackup never gets two
+//! backups.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use k8s_openapi::jiff::Timestamp;
+use multigres_crds::v1alpha1::ShardBackup;
+
+use super::{Action, BackupWait, ShardState};
+use crate::backup::limit::{LONGEST_BACKUP, is_overdue, since};
+
+/// Time for which a backup waits for a rollout. After that, the two alternate, because the rollout is slow or
+/// stuck.
+pub const ROLLOUT_TIMEOUT: Duration = Duration::from_mins(30);
+
+/// The backups of a shard.
+#[derive(Clone, Debug, Default)]
+pub struct Backups {
+    /// The unfinished requests, in any order.
+    pub requests: Vec<BackupRequest>,
+    /// The work of a pooler for which this process waits.
+    pub task: Option<BackupTask>,
+    /// True if the pod template lets standbys take backups.
+    pub from_standbys: bool,
+    /// Pods whose poolers do not know the primary, so that they cannot take a backup.
+    pub unaware: BTreeSet<String>,
+    /// An error with the reason if no volume could be restored. None unless the memory has asked for it.
+    pub restorable: Option<Result<(), String>>,
+}
+
+/// The work of a pooler on the backups.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum BackupTask {
+    /// This pod takes a backup.
+    Take(String),
+    /// It looks for, lists or expires backups.
+    Other,
+}
+
+/// Progress of changes to a shard's pods.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Activity {
+    /// No changes are pending.
+    #[default]
+    Idle,
+    /// Changes are pending, or an instance does not work.
+    Waits,
+    /// A pod terminates.
+    Steps,
+}
+
+/// A request for a backup of the shard.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct BackupRequest {
+    /// Uid of the MultigresBackup.
+    pub record: String,
+    /// Creation time of the MultigresBackup.
+    pub created: Timestamp,
+    /// Start time of the first backup that was taken for the MultigresBackup, of any shard.
+    pub begun: Option<Timestamp>,
+    /// True if the primary must take the backup, even if a standby could.
+    pub from_primary: bool,
+    /// The part of the status that describes this shard.
+    pub part: Option<ShardBackup>,
+}
+
+impl BackupRequest {
+    /// The pod and time of the last attempt. None if there is no attempt whose result is unknown.
+    fn attempt(&self) -> Option<(&str, Timestamp)> {
+        let part = self.part.as_ref()?;
+        Some((part.pooler.as_deref()?, part.start_time.as_ref()?.0))
+    }
+
+    /// The pod that may be taking the backup, and must not be disrupted. None once the longest time that a backup
+    /// can take has passed: the pod may have to be replaced before it answers again. An attempt that began further
+    /// in the future does not count, because its time comes from a clock that was ahead.
+    fn taken_by(&self, now: Timestamp) -> Option<&str> {
+        let is_recent = |at: Timestamp| now.duration_since(at).unsigned_abs() <= LONGEST_BACKUP;
+        self.attempt().filter(|(_, at)| is_recent(*at)).map(|(pod, _)| pod)
+    }
+}
+
+/// A step for one MultigresBackup.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum BackupStep {
+    /// Ask a pod for the result of an attempt for which no process waits.
+    Find {
+        /// Uid of the MultigresBackup.
+        record: String,
+        /// The pod to ask.
+        pod: String,
+    },
+    /// Tell a pod to take the backup.
+    Take {
+        /// Uid of the MultigresBackup.
+        record: String,
+        /// The pod.
+        pod: String,
+        /// True if the pod is the primary.
+        from_primary: bool,
+    },
+    /// Mark the backup as failed, because it was interrupted for too long.
+    GiveUp {
+        /// Uid of the MultigresBackup.
+        record: String,
+    },
+}
+
+impl Backups {
+    /// The pod that takes a backup, started by this process or an earlier one.
+    pub(super) fn source(&self, now: Timestamp) -> Option<&str> {
+        let own = if let Some(BackupTask::Take(pod)) = &self.task { Some(pod.as_str()) } else { None };
+        self.requests.iter().find_map(|request| request.taken_by(now)).or(own)
+    }
+}
+
+impl Activity {
+    pub(super) fn of(shard: &ShardState) -> Self {
+        let is_whole =
+            || shard.pod_names().iter().all(|pod| shard.living(pod).is_some() && shard.roles.has_joined(pod));
+        if shard.pods.iter().any(|pod| pod.terminating && !pod.is_overdue) {
+            Self::Steps
+        } else if shard.is_settled() && shard.growth.is_none() && shard.rewinding.is_none() && is_whole() {
+            Self::Idle
+        } else {
+            Self::Waits
+        }
+    }
+}
+
+/// Proposes the next step for the requests, or says what they wait for. None if there are no requests.
+pub(super) fn propose(shard: &ShardState, activity: Activity) -> Option<Result<Action, BackupWait>> {
+    let requests = &shard.backups.requests;
+    let first = requests.iter().min_by_key(|request| (request.created, &request.record))?;
+    let attempted = requests.iter().find_map(|request| Some((request, request.attempt()?.0)));
+    let step = if let Some((reason, message)) = &shard.foreign {
+        Err(BackupWait::Foreign { reason: *reason, message: message.trim_end_matches('.').to_owned() })
+    } else if shard.backups.task.is_some() {
+        Err(BackupWait::Busy)
+    } else if let Some((request, pod)) = attempted {
+        find(shard, request, pod)
+    } else if first.begun.is_some_and(|begun| is_overdue(begun, shard.time)) && first.part.is_some() {
+        Ok(BackupStep::GiveUp { record: first.record.clone() })
+    } else {
+        take(shard, first, activity)
+    };
+    Some(step.map(Action::Backup))
+}
+
+/// Names of the pods whose poolers answer, with the primary last.
+fn answering(shard: &ShardState) -> Vec<&String> {
+    let members = shard.roles.members.iter();
+    let members = members.filter(|(pod, member)| member.role.is_some() && shard.living(pod).is_some());
+    let mut pods: Vec<&String> = members.map(|(pod, _)| pod).collect();
+    pods.sort_by_key(|pod| shard.roles.primary.as_ref() == Some(pod));
+    pods
+}
+
+/// Asks for the result of an attempt. While the pod of this attempt exists but does not answer, it may still be
+/// taking the backup, so this waits for it, up to the longest time that a backup can take.
+fn find(shard: &ShardState, request: &BackupRequest, pod: &str) -> Result<BackupStep, BackupWait> {
+    let answering = answering(shard);
+    let asked = answering.iter().find(|answers| **answers == pod);
+    if asked.is_none() && shard.living(pod).is_some() && request.taken_by(shard.time).is_some() {
+        return Err(BackupWait::Silent { pod: pod.to_owned() });
+    }
+    // All instances use the same repository. A standby is better, because the pooler can do nothing else meanwhile.
+    let pod = asked.or(answering.first()).ok_or(BackupWait::NoPooler)?;
+    Ok(BackupStep::Find { record: request.record.clone(), pod: (*pod).clone() })
+}
+
+fn take(shard: &ShardState, request: &BackupRequest, activity: Activity) -> Result<BackupStep, BackupWait> {
+    match activity {
+        Activity::Steps => return Err(BackupWait::Step),
+        Activity::Waits if since(request.created, shard.time) <= ROLLOUT_TIMEOUT => {
+            return Err(BackupWait::Rollout);
+        }
+        _ if !shard.roles.is_led() => return Err(BackupWait::NoPrimary),
+        _ => {}
+    }
+    let leads = |pod: &String| shard.roles.primary.as_ref() == Some(pod);
+    let joined = answering(shard).into_iter().filter(|pod| shard.roles.has_joined(pod));
+    let (primary, standbys): (Vec<&String>, Vec<&String>) = joined.partition(|pod| leads(pod));
+    let standby = standbys.iter().find(|pod| !shard.backups.unaware.contains(**pod));
+    let from_primary = request.from_primary
+        || !(shard.backups.from_standbys && shard.is_settled())
+        || shard.pod_names().iter().all(leads)
+        || (standby.is_none() && !standbys.is_empty());
+    let pod = if from_primary { primary.first() } else { standby }.ok_or(BackupWait::NoStandby)?;
+    Ok(BackupStep::Take { record: request.record.clone(), pod: (*pod).clone(), from_primary })
+}

@@ -1,0 +1,44 @@
+//! Removes members from the cohort that would be missing in an election.
+
+use multigres_crds::v1alpha1::Truth;
+
+use super::{Action, Pod, Purpose, ShardMemory, ShardState, may_go};
+use crate::roles::PoolerState;
+
+/// A pooler that will not return, by the name of its pod. Only the operator knows this.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Departure {
+    /// Its pod is gone, so it leaves the cohort and the topology.
+    Gone(String),
+    /// It has exited, but its pod still terminates, on a lost node until a person intervenes. It keeps its record, so
+    /// that the operator notices if it joins the cohort again.
+    Ended(String),
+}
+
+/// Proposes to free a standby that an abandoned failover has stranded, while the primary serves.
+pub(super) fn propose(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
+    let is_stranded = |(pod, member): &(&String, &PoolerState)| {
+        member.in_cohort && member.abandoned && memory.faults.is_abandoned(pod, shard.now)
+    };
+    let (pod, _) = shard.roles.members.iter().find(is_stranded)?;
+    may_go(shard, pod, Purpose::Free).ok()?;
+    Some(Action::Free(pod.clone()))
+}
+
+/// The poolers of removed instances. Only a primary can remove them from the cohort.
+pub(super) fn departures(shard: &ShardState) -> Vec<Departure> {
+    if shard.roles.serving_writes != Truth::True {
+        return Vec::new();
+    }
+    let expected = shard.pod_names();
+    let is_unwanted = |pod: &Pod| shard.pool_of(pod).is_none_or(|pool| pod.ordinal >= pool.desired);
+    let departure = |(name, member): (&String, &PoolerState)| {
+        if !expected.contains(name) {
+            return Some(Departure::Gone(name.clone()));
+        }
+        let leaves = shard.pods.iter().any(|pod| pod.name == *name && pod.terminating && is_unwanted(pod));
+        // While PostgreSQL runs, orchestrators would add the pooler to the cohort again.
+        (leaves && member.role.is_none() && member.in_cohort).then(|| Departure::Ended(name.clone()))
+    };
+    shard.roles.members.iter().filter_map(departure).collect()
+}

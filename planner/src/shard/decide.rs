@@ -1,0 +1,78 @@
+//! Chooses the one action of a pass.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{
+    Action, Activity, BackupWait, Departure, ShardMemory, ShardState, Wait, backup, cohort, password,
+    recover, repair, rollout,
+};
+use crate::roles::Roles;
+
+/// The result of [`decide`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Decision {
+    /// The action to take. Its outcome must be passed to [`ShardMemory::note`].
+    pub action: Option<Action>,
+    /// Poolers that will not return. Removing them disrupts nothing.
+    pub departures: Vec<Departure>,
+    /// Replicas that are safe now for each pool's StatefulSet. Pools grow at once, but shrink by one instance at a
+    /// time.
+    pub replicas: BTreeMap<String, i32>,
+    /// Reason why the pods do not match the spec yet.
+    pub rollout_wait: Option<Wait>,
+    /// Reason why PostgreSQL does not get a changed password.
+    pub password_wait: Option<Wait>,
+    /// Reason why no requested backup starts.
+    pub backup_wait: Option<BackupWait>,
+    /// Progress of changes to the pods, which the upkeep of backups must not disturb.
+    pub activity: Activity,
+    /// The last proven roles, if the status should show them because a pooler is too busy to answer.
+    pub proven_roles: Option<Roles>,
+    /// Time for which no primary has served writes.
+    pub without_primary: Duration,
+}
+
+/// Decides what happens to a shard now. Pods that the operator has just ended are marked as terminating in `shard`.
+pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
+    memory.update(shard);
+    let shard = &*shard;
+    let pools = shard.pools.iter();
+    let mut decision = Decision {
+        replicas: pools.map(|pool| (pool.name.clone(), shard.existing(pool).max(pool.desired))).collect(),
+        activity: Activity::of(shard),
+        proven_roles: memory.proven.keep(shard),
+        without_primary: memory.without_primary(shard.now),
+        rollout_wait: rollout::moving(shard),
+        ..Decision::default()
+    };
+    if shard.is_paused {
+        return decision;
+    }
+    let rollout = rollout::propose(shard, decision.without_primary);
+    let (password, backup) = (password::propose(shard), backup::propose(shard, decision.activity));
+
+    // The order of precedence. Writes come first, then copies, then what people have asked for. A rollout comes before
+    // a backup, but lets one start in each pass in which it has no step, once that has waited for long.
+    decision.action = memory.choose([
+        recover::propose(shard, memory),
+        cohort::propose(shard, memory),
+        repair::propose(shard, memory),
+        password.clone().and_then(Result::ok),
+        rollout.clone().and_then(Result::ok),
+        backup.clone().and_then(Result::ok),
+    ]);
+
+    decision.departures = cohort::departures(shard);
+    let step = rollout.map(|step| step.map_or_else(|wait| wait, Wait::Step));
+    decision.rollout_wait = decision.rollout_wait.or(step);
+    decision.password_wait = password.and_then(Result::err);
+    decision.backup_wait = match backup {
+        Some(Ok(backup)) => (decision.action != Some(backup)).then_some(BackupWait::Step),
+        wait => wait.and_then(Result::err),
+    };
+    if let Some(Action::Shrink { pool, replicas, .. }) = &decision.action {
+        decision.replicas.insert(pool.clone(), *replicas);
+    }
+    decision
+}

@@ -1,0 +1,87 @@
+//! Everything that the planner remembers about a shard. It may be lost when the process ends: the next one waits again.
+
+use std::collections::BTreeSet;
+use std::mem;
+use std::time::Duration;
+
+use super::proven::Proven;
+use super::recover::Faults;
+use super::repair::{self, Losses};
+use super::{Action, Outcome, ShardState};
+use crate::Moment;
+
+/// The memory of a shard.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ShardMemory {
+    /// Uids of the pods that the operator has ended, until an observation shows it.
+    ended: BTreeSet<String>,
+    /// Actions that have failed and are still proposed, in the order of their last attempts.
+    failed: Vec<Action>,
+    /// Moment since which no primary has served writes.
+    unled_since: Option<Moment>,
+    pub(super) faults: Faults,
+    pub(super) losses: Losses,
+    pub(super) proven: Proven,
+}
+
+impl ShardMemory {
+    /// Remembers the outcome of an action.
+    pub fn note(&mut self, action: &Action, outcome: Outcome, now: Moment) {
+        self.failed.retain(|failed| failed != action);
+        match outcome {
+            Outcome::Done => self.ended.extend(action.ended().into_iter().cloned()),
+            Outcome::Failed => self.failed.push(action.clone()),
+        }
+        self.faults.note(action, outcome, now);
+        self.losses.note(action, outcome, now);
+    }
+
+    /// Remembers the end of the rewind of the pod with this uid, successful or not. `is_supported` is false if its
+    /// pooler lacks the call, because it rewinds its instance itself.
+    pub fn note_rewind(&mut self, uid: &str, is_supported: bool, now: Moment) {
+        self.losses.note_rewind(uid, is_supported, now);
+    }
+
+    /// True if a volume is about to be deleted, so that the next observation must look for a complete backup.
+    pub fn needs_backup(&self, now: Moment) -> bool {
+        self.losses.is_recreation_due(now)
+    }
+
+    /// Remembers an observation, and adds the ends of pods that it does not show yet.
+    pub(super) fn update(&mut self, shard: &mut ShardState) {
+        let lives = |uid: &String| shard.pods.iter().any(|pod| pod.uid == *uid && !pod.terminating);
+        for action in mem::take(&mut self.failed) {
+            // The answer to an eviction may have been lost.
+            let ended = action.ended();
+            if ended.is_empty() || ended.into_iter().any(lives) {
+                self.failed.push(action);
+            } else {
+                self.note(&action, Outcome::Done, shard.now);
+            }
+        }
+        self.ended.retain(lives);
+        for pod in &mut shard.pods {
+            pod.terminating |= self.ended.contains(&pod.uid);
+        }
+        self.unled_since = (!shard.roles.is_led()).then(|| self.unled_since.unwrap_or(shard.now));
+        // While a person works on a paused shard, no fault begins.
+        if shard.is_paused {
+            self.losses.restart_countdown();
+        } else {
+            self.faults.update(shard);
+            repair::update(&mut self.losses, shard);
+        }
+    }
+
+    pub(super) fn without_primary(&self, now: Moment) -> Duration {
+        now.since(self.unled_since.unwrap_or(now))
+    }
+
+    /// Chooses the first proposal. One that has failed goes to the end of the line, because it may be refused forever,
+    /// for example by a user's disruption budget.
+    pub(super) fn choose(&mut self, proposals: impl IntoIterator<Item = Option<Action>>) -> Option<Action> {
+        let proposals: Vec<Action> = proposals.into_iter().flatten().collect();
+        self.failed.retain(|failed| proposals.contains(failed));
+        proposals.into_iter().min_by_key(|action| self.failed.iter().position(|failed| failed == action))
+    }
+}

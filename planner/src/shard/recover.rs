@@ -1,0 +1,128 @@
+//! Replaces a primary that serves no writes, if its orchestrators do not.
+//!
+//! One cause is an abandoned failover. When an orchestrator considers a primary dead, it recruits the standbys for
+//! the next term. They stop following, and promise not to follow a primary of a lower term. If the new primary then
+//! fails to start while the old one still runs, the promise never ends (Multigres v0.1.0): the standbys refuse the
+//! old primary, and the orchestrators elect no other one, because the old one is reachable. The promise ends when
+//! the primary writes a newer rule, or when there is another primary.
+//!
+//! The other cause is a [`HiddenFault`]. If only PostgreSQL were ended, its pooler would start it again before another
+//! primary is elected. So the pod is ended. In both cases, the standbys have every acknowledged write.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{Action, Cause, Outcome, Purpose, ShardMemory, ShardState, may_go};
+use crate::Moment;
+use crate::roles::{HiddenFault, Role};
+
+/// Time after which a failover counts as abandoned. A successful one takes some seconds.
+const ABANDONED_AFTER: Duration = Duration::from_secs(30);
+/// Time without writes after which the primary is replaced.
+const REPLACE_AFTER: Duration = Duration::from_mins(1);
+/// Time after which a primary with a full volume is replaced. PostgreSQL may free some space when it restarts.
+const FULL_AFTER: Duration = Duration::from_secs(30);
+/// Time after which a promotion does not end any more. A pooler waits 30 seconds for PostgreSQL.
+const PROMOTION_TIMEOUT: Duration = Duration::from_mins(1);
+/// Time after which a fault that is no longer observed counts as over. Orchestrators rewind a stranded standby again
+/// and again, and it then follows for some seconds each time.
+const RECOVERED: Duration = Duration::from_secs(20);
+/// Minimum time between two evictions of a shard's primary.
+const EVICTION_INTERVAL: Duration = Duration::from_mins(5);
+/// Minimum time between two attempts to evict a primary.
+const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The periods of the faults that keep a shard from serving writes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Faults {
+    /// The period in which each standby has been stranded.
+    stranded: BTreeMap<String, Period>,
+    /// The period without writes.
+    silent: Option<Period>,
+    /// The period in which the primary has had a hidden fault.
+    hidden: Option<(HiddenFault, Period)>,
+    /// The earliest moment for the next eviction of a primary.
+    next_eviction: Moment,
+}
+
+/// A period in which something was observed repeatedly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Period {
+    first: Moment,
+    last: Moment,
+}
+
+impl Period {
+    /// The period so far, extended to now.
+    fn until(known: Option<Self>, now: Moment) -> Self {
+        Self { first: known.map_or(now, |known| known.first), last: now }
+    }
+}
+
+impl Faults {
+    pub(super) fn update(&mut self, ShardState { roles, now, .. }: &ShardState) {
+        let lasts = |period: &Period| now.since(period.last) <= RECOVERED;
+        for (pod, _) in roles.members.iter().filter(|(_, member)| member.abandoned) {
+            self.stranded.insert(pod.clone(), Period::until(self.stranded.get(pod).copied(), *now));
+        }
+        self.stranded.retain(|pod, period| roles.members.contains_key(pod) && lasts(period));
+        if !roles.is_led() {
+            self.silent = Some(Period::until(self.silent, *now));
+        }
+        self.silent = self.silent.filter(|period| !self.stranded.is_empty() && lasts(period));
+        if let Some(fault) = roles.hidden_fault() {
+            let known = self.hidden.filter(|(known, _)| *known == fault).map(|(_, period)| period);
+            self.hidden = Some((fault, Period::until(known, *now)));
+        }
+        self.hidden = self.hidden.filter(|(_, period)| lasts(period));
+    }
+
+    /// After an action, the affected standby or the next primary gets some time.
+    pub(super) fn note(&mut self, action: &Action, outcome: Outcome, now: Moment) {
+        match action {
+            Action::Free(pod) => drop(self.stranded.insert(pod.clone(), Period::until(None, now))),
+            Action::End { cause, .. } if cause.deposes() => {
+                let pause = if outcome == Outcome::Done { EVICTION_INTERVAL } else { RETRY_INTERVAL };
+                self.next_eviction = Moment(now.0 + pause);
+            }
+            _ => {}
+        }
+    }
+
+    /// True if a standby has been stranded for so long that its failover was abandoned.
+    pub(super) fn is_abandoned(&self, pod: &str, now: Moment) -> bool {
+        self.stranded.get(pod).is_some_and(|period| now.since(period.first) >= ABANDONED_AFTER)
+    }
+}
+
+/// Proposes to end the pod of the primary.
+pub(super) fn propose(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
+    let primary = shard.living(shard.roles.primary.as_ref()?)?;
+    let works = shard.roles.is_led() && shard.has_copies_without("");
+    if works || shard.now < memory.faults.next_eviction {
+        return None;
+    }
+    let cause = cause(shard, &memory.faults)?;
+    may_go(shard, &primary.name, Purpose::Depose).ok()?;
+    Some(Action::end(primary, cause))
+}
+
+fn cause(ShardState { roles, now, .. }: &ShardState, faults: &Faults) -> Option<Cause> {
+    let standbys =
+        roles.members.iter().filter(|(_, member)| member.in_cohort && member.role != Some(Role::Primary));
+    let all_stranded = standbys.clone().any(|(_, member)| member.abandoned)
+        && standbys.clone().all(|(pod, _)| faults.is_abandoned(pod, *now));
+    if all_stranded && faults.silent.is_some_and(|period| now.since(period.first) >= REPLACE_AFTER) {
+        return Some(Cause::Abandoned);
+    }
+    // Another instance may be the primary by now, which does not have the fault.
+    let (fault, period) = faults.hidden.filter(|(fault, _)| roles.hidden_fault() == Some(*fault))?;
+    let mut streaming = standbys.map(|(_, member)| member.streaming);
+    let any_streams = streaming.clone().any(|streams| streams);
+    let (can_elect, replace_after) = match fault {
+        // An election needs all members of the cohort except one, and this primary takes part in none.
+        HiddenFault::FullVolume => (any_streams && streaming.all(|streams| streams), FULL_AFTER),
+        HiddenFault::UnfinishedPromotion => (any_streams, PROMOTION_TIMEOUT),
+    };
+    (can_elect && now.since(period.first) >= replace_after).then_some(Cause::Fault(fault))
+}

@@ -1,0 +1,189 @@
+//! Repairs an instance that was a member of its shard but no longer follows the primary.
+//!
+//! - **Restart**: if PostgreSQL accepts no connections, the pod is restarted first. Its pooler may wait for a
+//!   PostgreSQL that was killed while it hung, and never start another one (Multigres v0.1.0). If there is no
+//!   primary, each instance whose PostgreSQL does not run is restarted: its pooler waits for a rewind to a primary,
+//!   and the other instances are too few to elect one.
+//! - **Rewind**: an instance with WAL that its primary does not have cannot follow, and Multigres v0.1.0 does not
+//!   notice this once PostgreSQL runs as a standby. A rewind discards that WAL.
+//! - **Recreate**: if a rewind does not help and the user allows it, the volume is deleted, and a new one is
+//!   restored from the backup and the archive.
+//!
+//! No remedy loses an acknowledged commit. The election of the primary reached every pair of instances that could
+//! have acknowledged a commit, so the primary has all of them. Commits that only the lost instance has were never
+//! acknowledged.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{Action, Cause, Outcome, Pod, Purpose, ShardMemory, ShardState, may_go};
+use crate::Moment;
+use crate::roles::PoolerState;
+
+/// Time without following after which an instance counts as lost. A slow instance follows again by then, or replays
+/// WAL from the archive.
+const LOST_AFTER: Duration = Duration::from_mins(1);
+/// Longest time for which an instance that replays WAL from the archive does not count as lost. One that takes
+/// longer probably cannot reach its primary.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_hours(6);
+/// Time after which an instance is restarted again.
+const RESTART_AGAIN: Duration = Duration::from_mins(10);
+/// Time after which a rewind is tried again.
+const REWIND_AGAIN: Duration = Duration::from_mins(5);
+/// Time for which everything else must be healthy before a volume is deleted.
+const RECREATE_AFTER: Duration = Duration::from_mins(5);
+
+/// The instances that do not follow, and the remedies that were tried.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Losses {
+    /// By the uid of the pod.
+    absences: BTreeMap<String, Absence>,
+    /// Uid of the pod whose volume would be deleted next, and since when.
+    candidate: Option<(String, Moment)>,
+    /// The recent restarts, by the name of the pod.
+    restarted: BTreeMap<String, Moment>,
+}
+
+/// An instance that does not follow.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Absence {
+    /// Moment of the first observation, or of the first known WAL position. The position is unknown while a volume is
+    /// being restored.
+    begun: Moment,
+    /// Moment since which the instance has neither streamed nor replayed more WAL.
+    since: Moment,
+    /// The last known position up to which it has replayed WAL.
+    replayed: String,
+    /// End of the last rewind.
+    rewound: Option<Moment>,
+    /// True if the pooler rewinds its instance itself.
+    rewinds_itself: bool,
+}
+
+impl Absence {
+    /// Stores how far the instance has replayed WAL. After a long absence, it replays the archive before it
+    /// streams, and is not lost in the meantime.
+    fn note_progress(&mut self, replayed: &str, now: Moment) {
+        if replayed.is_empty() || replayed == self.replayed {
+            return;
+        }
+        if self.replayed.is_empty() {
+            self.begun = now;
+        }
+        replayed.clone_into(&mut self.replayed);
+        if now.since(self.begun) < CATCH_UP_TIMEOUT {
+            self.since = now;
+        }
+    }
+}
+
+impl Losses {
+    pub(super) fn note(&mut self, action: &Action, outcome: Outcome, now: Moment) {
+        match action {
+            Action::End { pod, cause, .. } if cause.restarts() && outcome == Outcome::Done => {
+                self.restarted.insert(pod.clone(), now);
+            }
+            Action::KeepVolume { .. } => self.restart_countdown(),
+            _ => {}
+        }
+    }
+
+    pub(super) fn restart_countdown(&mut self) {
+        self.candidate = None;
+    }
+
+    pub(super) fn note_rewind(&mut self, uid: &str, is_supported: bool, now: Moment) {
+        if let Some(absence) = self.absences.get_mut(uid) {
+            (absence.rewound, absence.rewinds_itself) = (is_supported.then_some(now), !is_supported);
+        }
+    }
+
+    pub(super) fn is_recreation_due(&self, now: Moment) -> bool {
+        self.candidate.as_ref().is_some_and(|(_, since)| now.since(*since) >= RECREATE_AFTER)
+    }
+
+    /// The instances that have not followed for a while.
+    fn absent<'s>(
+        &'s self,
+        shard: &'s ShardState,
+    ) -> impl Iterator<Item = (&'s Pod, &'s PoolerState, &'s Absence)> {
+        let absent = not_following(shard)
+            .filter_map(|(pod, member)| Some((pod, member, self.absences.get(&pod.uid)?)));
+        absent.filter(|(_, _, absence)| shard.now.since(absence.since) >= LOST_AFTER)
+    }
+
+    /// The lost instance, if it may be repaired. Other modules see to those that are locked out or stranded.
+    fn lost<'s>(&'s self, shard: &'s ShardState) -> Option<(&'s Pod, &'s Absence)> {
+        let is_member =
+            |member: &PoolerState| member.has_taken_part && !member.locked_out && !member.abandoned;
+        let (pod, _, absence) = self.absent(shard).find(|(_, member, _)| is_member(member))?;
+        may_go(shard, &pod.name, Purpose::Rewind).is_ok().then_some((pod, absence))
+    }
+}
+
+fn not_following(shard: &ShardState) -> impl Iterator<Item = (&Pod, &PoolerState)> {
+    let members = shard.roles.members.iter().filter(|(_, member)| !member.is_up_to_date());
+    members.filter_map(|(pod, member)| Some((shard.living(pod)?, member)))
+}
+
+/// Remembers an observation.
+pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
+    let now = shard.now;
+    // An instance that is missing only because the topology does not answer keeps its times.
+    if shard.roles.unseen.is_empty() {
+        losses.absences.retain(|uid, _| not_following(shard).any(|(pod, _)| pod.uid == *uid));
+    }
+    for (pod, member) in not_following(shard) {
+        let new = || Absence { begun: now, since: now, ..Absence::default() };
+        losses.absences.entry(pod.uid.clone()).or_insert_with(new).note_progress(&member.replayed, now);
+    }
+    losses.restarted.retain(|_, at| now.since(*at) < RESTART_AGAIN);
+    let is_beyond_rewind = |(pod, absence): &(&Pod, &Absence)| {
+        shard.may_recreate
+            && absence.rewound.is_some_and(|at| now.since(at) >= LOST_AFTER)
+            && may_go(shard, &pod.name, Purpose::Recreate).is_ok()
+    };
+    let candidate = losses.lost(shard).filter(is_beyond_rewind).map(|(pod, _)| pod.uid.clone());
+    if losses.candidate.as_ref().map(|(uid, _)| uid) != candidate.as_ref() {
+        losses.candidate = candidate.map(|uid| (uid, now));
+    }
+}
+
+/// Proposes a remedy, if an instance needs one.
+pub(super) fn propose(shard: &ShardState, ShardMemory { losses, .. }: &ShardMemory) -> Option<Action> {
+    let may_restart = |pod: &Pod, purpose| {
+        !losses.restarted.contains_key(&pod.name) && may_go(shard, &pod.name, purpose).is_ok()
+    };
+    if needs_revival(shard, losses) {
+        let is_due =
+            |(pod, member, _): &(&Pod, &PoolerState, _)| member.stopped && may_restart(pod, Purpose::Revive);
+        return losses.absent(shard).find(is_due).map(|(pod, ..)| Action::end(pod, Cause::Stopped));
+    }
+    let (lost, absence) = losses.lost(shard)?;
+    let pod = lost.name.clone();
+    if !lost.ready && may_restart(lost, Purpose::Restart) {
+        return Some(Action::end(lost, Cause::Silent));
+    }
+    if losses.candidate.is_some() {
+        return match shard.backups.restorable.clone().filter(|_| losses.is_recreation_due(shard.now))? {
+            Ok(()) => Some(Action::Recreate { pod, uid: lost.uid.clone() }),
+            Err(why) => Some(Action::KeepVolume { pod, why }),
+        };
+    }
+    (!absence.rewinds_itself && shard.now.is_due(absence.rewound, REWIND_AGAIN))
+        .then_some(Action::Rewind(pod))
+}
+
+/// True if the shard certainly has no working primary, and the last restarted instance had the time to recover. An
+/// instance that does not answer may be the primary. But if a running standby has followed nobody for a while, the last
+/// primary has failed.
+fn needs_revival(shard: &ShardState, losses: &Losses) -> bool {
+    let roles = &shard.roles;
+    let follows_nobody = || {
+        !roles.members.values().any(PoolerState::is_up_to_date)
+            && losses.absent(shard).any(|(_, member, _)| member.role.is_some() && !member.stopped)
+    };
+    !roles.is_led()
+        && losses.restarted.values().all(|at| shard.now.since(*at) >= LOST_AFTER)
+        && (roles.unseen.is_empty() || follows_nobody())
+}

@@ -1,0 +1,184 @@
+//! Decides if an instance may be disrupted. Each purpose has its list of guards.
+
+use std::time::Duration;
+
+use super::state::Membership;
+use super::{Password, Pod, ShardState, Wait};
+use crate::roles::PoolerState;
+
+/// Time for which all pods must be ready before a step. Orchestrators and gateways check the instances every five
+/// seconds, and must know the current state.
+pub(super) const FRESH: Duration = Duration::from_secs(10);
+/// The same without a known primary. An election gets this much time after each replaced pod.
+pub(super) const QUIET: Duration = Duration::from_mins(1);
+
+/// The reason to disrupt an instance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// A primary that serves no writes makes way for another one. This waits for no backup and no rewind.
+    Depose,
+    /// A stranded standby leaves the cohort.
+    Free,
+    /// An instance whose PostgreSQL does not run gets a new pod, so that a primary can be elected.
+    Revive,
+    /// A lost instance discards WAL. Repairs do not wait for a backup, because a lost instance has no part in it.
+    Rewind,
+    /// A lost instance gets a new pod.
+    Restart,
+    /// A lost instance gets a new volume.
+    Recreate,
+    /// A pod that serves is replaced.
+    Replace,
+    /// A pod is replaced without a known primary, because a person has allowed it.
+    Force,
+    /// An instance that serves is removed.
+    Remove,
+    /// A pod that serves nothing is replaced. This needs no healthy shard, so that a broken image can be replaced.
+    ReplaceIdle,
+    /// An instance that serves nothing is removed. It may have the only other copy of a commit.
+    RemoveIdle,
+    /// All pods are replaced at once, to move to another topology root.
+    Move,
+}
+
+/// A condition for a disruption.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(test, derive(strum::EnumIter))]
+pub(super) enum Guard {
+    /// No instance is being rewound. An aborted rewind leaves unusable data.
+    NoRewind,
+    /// No backup is being taken. Any disruption could abort it.
+    NoBackup,
+    /// No volume grows.
+    NoGrowth,
+    /// A new pod starts. If it has a changed password, it can log in once the shard is healthy and has applied it.
+    HasPassword,
+    /// A new pod starts, and can log in at once.
+    RightPassword,
+    /// The backups belong to this shard, because an instance without data starts from them.
+    OwnBackups,
+    /// A primary is known, and serves writes.
+    Primary,
+    /// The topology and all poolers answer.
+    AllAnswer,
+    /// Every instance has a pod that does not terminate.
+    AllExist,
+    /// Every standby in the cohort has a pod that stays, because an election needs them.
+    StandbysExist,
+    /// All instances exist and are ready.
+    AllReady,
+    /// No pod is about to be deleted by its StatefulSet.
+    NoneLeaving,
+    /// All instances follow the primary, except detached ones that are replaced or removed anyway.
+    AllFollow,
+    /// All other members of the cohort follow the primary. Those that were started with a changed password are left out,
+    /// because the change waits for the repair.
+    CohortFollows,
+    /// The cohort has no member without a pod. Together with a disrupted one, it would prevent an election.
+    WholeCohort,
+    /// The other components had the time to notice that all pods are ready.
+    Settled,
+    /// Commits get enough copies without the instance.
+    Copies,
+}
+
+impl Purpose {
+    /// The guards, in the order in which they are reported.
+    #[rustfmt::skip]
+    fn guards(self) -> &'static [&'static [Guard]] {
+        #[allow(clippy::enum_glob_use, reason = "the table names every guard")]
+        use Guard::*;
+        const PLANNED: &[Guard] = &[NoRewind, NoBackup];
+        const HEALTHY: &[Guard] = &[AllReady, NoneLeaving, Primary, AllFollow, WholeCohort, Settled, Copies];
+        const STABLE: &[Guard] = &[NoRewind, NoGrowth, OwnBackups, AllExist, NoneLeaving];
+        const ONLY_FAULT: &[Guard] = &[Primary, AllAnswer, CohortFollows];
+        match self {
+            Self::Depose =>      &[&[HasPassword, AllAnswer, StandbysExist]],
+            Self::Free =>        &[&[Primary, Copies]],
+            Self::Revive =>      &[STABLE, &[HasPassword]],
+            Self::Rewind =>      &[STABLE, ONLY_FAULT],
+            Self::Restart =>     &[STABLE, ONLY_FAULT, &[HasPassword]],
+            Self::Recreate =>    &[STABLE, ONLY_FAULT, &[HasPassword, Copies]],
+            Self::Replace =>     &[PLANNED, &[RightPassword], HEALTHY],
+            Self::Force =>       &[PLANNED, &[RightPassword, AllReady, NoneLeaving, Settled]],
+            Self::Remove =>      &[PLANNED, HEALTHY],
+            Self::ReplaceIdle => &[PLANNED, &[HasPassword]],
+            Self::RemoveIdle =>  &[PLANNED, &[Primary, Copies]],
+            Self::Move =>        &[&[RightPassword]],
+        }
+    }
+}
+
+/// Succeeds if the instance with this name may be disrupted now. Its pod need not exist.
+pub fn may_go(shard: &ShardState, pod: &str, purpose: Purpose) -> Result<(), Wait> {
+    let guards = purpose.guards().iter().copied().flatten();
+    #[cfg(test)]
+    let guards = guards.filter(|guard| super::tests::REMOVED.get() != Some(**guard));
+    guards.into_iter().find_map(|guard| guard.objection(shard, pod)).map_or(Ok(()), Err)
+}
+
+impl Guard {
+    fn objection(self, shard: &ShardState, leaving: &str) -> Option<Wait> {
+        let roles = &shard.roles;
+        let pod =
+            |objects: &dyn Fn(&Pod) -> bool| Some(shard.pods.iter().find(|pod| objects(pod))?.name.clone());
+        let in_cohort = |objects: &dyn Fn(&str, &PoolerState) -> bool| {
+            let found = roles.members.iter().find(|(pod, member)| member.in_cohort && objects(pod, member));
+            found.map(|(pod, _)| pod.clone())
+        };
+        let is_gone = |pod: &str| shard.living(pod).is_none();
+        match self {
+            Self::NoRewind => shard.rewinding.clone().map(Wait::Rewind),
+            Self::NoBackup => shard.backups.source(shard.time).map(|pod| Wait::Backup(pod.to_owned())),
+            Self::NoGrowth => shard.growth.clone().map(Wait::Growth),
+            Self::HasPassword => (shard.password == Password::Missing).then_some(Wait::Password),
+            Self::RightPassword => (shard.password != Password::Right).then_some(Wait::Password),
+            Self::OwnBackups => shard.foreign.clone().map(|(reason, message)| Wait::Foreign(reason, message)),
+            Self::Primary => (!roles.is_led()).then_some(Wait::NoPrimary { can_be_forced: false }),
+            Self::AllAnswer => roles.unseen.first().cloned().map(Wait::NoAnswer),
+            Self::AllExist => shard.pod_names().into_iter().find(|pod| is_gone(pod)).map(Wait::Terminating),
+            Self::StandbysExist => {
+                let goes = |pod: &str| shard.living(pod).is_none_or(|pod| shard.is_leaving(pod));
+                in_cohort(&|pod, _| pod != leaving && goes(pod)).map(Wait::Terminating)
+            }
+            Self::AllReady => unready(shard),
+            Self::NoneLeaving => pod(&|pod| shard.is_leaving(pod)).map(Wait::Leaving),
+            Self::AllFollow => {
+                let may_lag = |pod: &Pod| shard.membership(pod) == Membership::Detached && is_due(shard, pod);
+                pod(&|pod| !shard.is_full_member(pod) && !may_lag(pod)).map(Wait::NotFollowing)
+            }
+            Self::CohortFollows => {
+                in_cohort(&|pod, member| pod != leaving && !member.is_up_to_date() && !member.locked_out)
+                    .map(Wait::NotFollowing)
+            }
+            Self::WholeCohort => in_cohort(&|pod, _| is_gone(pod)).map(Wait::GoneMember),
+            Self::Settled => {
+                let pause = if roles.is_led() { FRESH } else { QUIET };
+                pod(&|pod| pod.ready_for < pause).map(Wait::JustReady)
+            }
+            Self::Copies => (!shard.has_copies_without(leaving)).then(|| Wait::Copies(leaving.to_owned())),
+        }
+    }
+}
+
+/// The first instance that is missing or not ready. If only another container, such as an exporter, is not ready,
+/// this does not prevent the replacement or removal of the pod.
+fn unready(shard: &ShardState) -> Option<Wait> {
+    shard.pools.iter().find_map(|pool| {
+        if pool.awaits_stateful_set() && shard.pods_of(pool).next().is_some() {
+            return Some(Wait::NoStatefulSet(pool.name.clone()));
+        }
+        (0..shard.existing(pool).max(pool.desired)).find_map(|ordinal| match shard.pod(pool, ordinal) {
+            Some(pod) if pod.terminating => Some(Wait::Terminating(pod.name.clone())),
+            Some(pod) if pod.ready || (pod.serving && is_due(shard, pod)) => None,
+            Some(pod) => Some(Wait::NotReady(pod.name.clone())),
+            None => (!pool.is_orphaned()).then(|| Wait::NoPod { pool: pool.name.clone(), ordinal }),
+        })
+    })
+}
+
+/// True if a pod must be replaced, or can be removed next.
+fn is_due(shard: &ShardState, pod: &Pod) -> bool {
+    let surplus = shard.surplus().into_iter().filter_map(|(_, pod)| pod);
+    shard.outdated().map(|(pod, _)| pod).chain(surplus).any(|due| due.name == pod.name)
+}

@@ -1,0 +1,277 @@
+//! The snapshot of a shard: its spec, and everything that was observed about it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use k8s_openapi::jiff::Timestamp;
+use multigres_crds::names;
+use multigres_crds::v1alpha1::DurabilityPolicy;
+
+use super::Backups;
+use crate::roles::{Role, Roles};
+use crate::{Moment, Reason};
+
+/// The desired and the observed state of a shard.
+#[derive(Clone, Debug, Default)]
+pub struct ShardState {
+    /// The moment of the observation.
+    pub now: Moment,
+    /// Its time of day.
+    pub time: Timestamp,
+    /// True if the operator may change nothing.
+    pub is_paused: bool,
+    /// The durability policy, which determines the number of copies.
+    pub durability: DurabilityPolicy,
+    /// True if the user allows the volumes of lost instances to be deleted.
+    pub may_recreate: bool,
+    /// `spec.forceRolloutAt`.
+    pub forced_at: Option<Timestamp>,
+    /// The pools, including removed ones that still have instances.
+    pub pools: Vec<Pool>,
+    /// The existing pods.
+    pub pods: Vec<Pod>,
+    /// True if the status of a StatefulSet does not describe its current template yet. Outdated pods may then look up
+    /// to date.
+    pub is_stale: bool,
+    /// The roles that the poolers report.
+    pub roles: Roles,
+    /// The password with which a new pod would start.
+    pub password: Password,
+    /// A volume that has not reached its size.
+    pub growth: Option<Growth>,
+    /// The pod that this process rewinds.
+    pub rewinding: Option<String>,
+    /// Reason and message if the topology root or the backups belong to another cluster.
+    pub foreign: Option<(Reason, String)>,
+    /// The state of the shard's own topology root, while pods are left behind in that of the cluster.
+    pub new_root: NewRoot,
+    /// The backups.
+    pub backups: Backups,
+}
+
+/// A pool of a shard.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Pool {
+    /// Name of the pool.
+    pub name: String,
+    /// Name of its StatefulSet.
+    pub set: String,
+    /// Number of wanted instances.
+    pub desired: i32,
+    /// Current replicas of the StatefulSet. None if it does not exist.
+    pub current: Option<i32>,
+    /// True if the pool was removed from the spec, so that its StatefulSet is not recreated.
+    pub leftover: bool,
+}
+
+/// The pod of an instance.
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Pod {
+    /// Name of the pod.
+    pub name: String,
+    /// Uid of the pod.
+    pub uid: String,
+    /// Name of the pool.
+    pub pool: String,
+    /// Ordinal in the pool.
+    pub ordinal: i32,
+    /// Name of the cell.
+    pub cell: String,
+    /// True if the pod is ready.
+    pub ready: bool,
+    /// True if the containers of PostgreSQL and of the pooler run.
+    pub running: bool,
+    /// True if these are ready. The pod itself may not be ready because of another container.
+    pub serving: bool,
+    /// Time for which they have been ready.
+    pub ready_for: Duration,
+    /// True if the pod is terminating.
+    pub terminating: bool,
+    /// True if it should have terminated long ago, so that its node seems to be down.
+    pub is_overdue: bool,
+    /// Reason why the pod must be replaced.
+    pub outdated: Option<Outdated>,
+    /// True if its shard has become a unit, but it still runs in the topology root of the cluster.
+    pub is_left_behind: bool,
+}
+
+/// Reason why a pod must be replaced.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Outdated {
+    /// The template of its pool has changed.
+    Template,
+    /// The image of a container was changed after the pod was created.
+    Image(String),
+}
+
+/// The password of the superuser in its Secret.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Password {
+    /// PostgreSQL has it.
+    #[default]
+    Right,
+    /// It was changed, and PostgreSQL can get it.
+    New,
+    /// It was changed, and cannot be used or applied now.
+    Pending,
+    /// It is missing, so that a new pod does not start.
+    Missing,
+}
+
+/// A volume that is smaller than the spec says.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Growth {
+    /// Name of the claim.
+    pub volume: String,
+    /// Its capacity.
+    pub size: String,
+    /// The size in the spec.
+    pub wanted: String,
+}
+
+/// The state of the topology root to which the instances of a shard move.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum NewRoot {
+    /// None of its orchestrators is ready.
+    #[default]
+    NoOrchestrator,
+    /// The StatefulSets would still create pods in the former root.
+    OldTemplates,
+    /// New pods start in it, and can elect a primary.
+    Ready,
+}
+
+/// Role of an instance in its shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Membership {
+    Unknown,
+    Primary,
+    /// It follows the primary, and its copies of commits count.
+    Joined,
+    /// It does not follow the primary, or its copies do not count yet.
+    Detached,
+}
+
+impl Pool {
+    /// True if the StatefulSet is gone and will not be recreated. The pods are then removed one by one.
+    pub(super) fn is_orphaned(&self) -> bool {
+        self.leftover && self.current.is_none()
+    }
+
+    /// True if the StatefulSet must be recreated. Until then, nothing is removed, and a deleted pod would not come
+    /// back.
+    pub(super) fn awaits_stateful_set(&self) -> bool {
+        !self.leftover && self.current.is_none()
+    }
+}
+
+impl ShardState {
+    /// Number of instances of a pool that exist or that Kubernetes creates. Without a StatefulSet, this is the
+    /// number of existing pods, including one that is being replaced, because a new StatefulSet must not delete any
+    /// of them.
+    pub fn existing(&self, pool: &Pool) -> i32 {
+        let highest = || self.pods_of(pool).map(|pod| pod.ordinal + 1).max().unwrap_or(0);
+        pool.current.unwrap_or_else(highest)
+    }
+
+    /// Number of instances that exist or are wanted.
+    pub fn expected(&self) -> i32 {
+        let of_pool = |pool: &Pool| {
+            let pods = i32::try_from(self.pods_of(pool).count()).unwrap_or(i32::MAX);
+            if pool.is_orphaned() { pods } else { self.existing(pool).max(pool.desired).max(pods) }
+        };
+        self.pools.iter().map(of_pool).sum()
+    }
+
+    /// Names of all pods that exist or are wanted.
+    pub fn pod_names(&self) -> BTreeSet<String> {
+        let with_stateful_set = self.pools.iter().filter(|pool| !pool.is_orphaned());
+        let wanted = with_stateful_set.flat_map(|pool| {
+            (0..self.existing(pool).max(pool.desired)).map(|ordinal| names::instance(&pool.set, ordinal))
+        });
+        self.pods.iter().map(|pod| pod.name.clone()).chain(wanted).collect()
+    }
+
+    /// The pods of a pool.
+    pub fn pods_of(&self, pool: &Pool) -> impl Iterator<Item = &Pod> {
+        self.pods.iter().filter(move |pod| pod.pool == pool.name)
+    }
+
+    /// The pod with a name, unless it terminates.
+    pub fn living(&self, name: &str) -> Option<&Pod> {
+        self.pods.iter().find(|pod| pod.name == name && !pod.terminating)
+    }
+
+    /// True if something must be replaced or removed, or is in progress.
+    pub fn has_work(&self) -> bool {
+        self.pools.iter().any(|pool| self.existing(pool) > pool.desired)
+            || self.pods.iter().any(|pod| pod.outdated.is_some() || pod.terminating || self.is_leaving(pod))
+    }
+
+    /// True if all pools have their size, and all pods their template.
+    pub(super) fn is_settled(&self) -> bool {
+        !self.is_stale && !self.has_work() && self.pools.iter().all(|pool| pool.current == Some(pool.desired))
+    }
+
+    pub(super) fn pod(&self, pool: &Pool, ordinal: i32) -> Option<&Pod> {
+        self.pods_of(pool).find(|pod| pod.ordinal == ordinal)
+    }
+
+    pub(super) fn pool_of(&self, pod: &Pod) -> Option<&Pool> {
+        self.pools.iter().find(|pool| pool.name == pod.pool)
+    }
+
+    /// True if the StatefulSet of a pod no longer wants it.
+    pub(super) fn is_leaving(&self, pod: &Pod) -> bool {
+        self.pool_of(pod).is_none_or(|pool| pod.ordinal >= self.existing(pool))
+    }
+
+    /// The pods that must be replaced. Without its StatefulSet, a deleted pod would not be recreated.
+    pub(super) fn outdated(&self) -> impl Iterator<Item = (&Pod, &Outdated)> {
+        let returns = |pod: &&Pod| self.pool_of(pod).is_some_and(|pool| pool.current.is_some());
+        let pods = self.pods.iter().filter(|pod| !pod.terminating).filter(returns);
+        pods.filter_map(|pod| Some((pod, pod.outdated.as_ref()?)))
+    }
+
+    /// The instances that can be removed next, each with its pod if that exists. A StatefulSet can only remove its
+    /// last one.
+    pub(super) fn surplus(&self) -> Vec<(&Pool, Option<&Pod>)> {
+        let mut surplus = Vec::new();
+        for pool in self.pools.iter().filter(|pool| self.existing(pool) > pool.desired) {
+            if pool.is_orphaned() {
+                surplus.extend(self.pods_of(pool).map(|pod| (pool, Some(pod))));
+            } else if !pool.awaits_stateful_set() {
+                surplus.push((pool, self.pod(pool, self.existing(pool) - 1)));
+            }
+        }
+        surplus
+    }
+
+    /// The role of a pod. It is unknown if its pooler does not answer.
+    pub(super) fn membership(&self, pod: &Pod) -> Membership {
+        let member = self.roles.members.get(&pod.name);
+        match member.and_then(|member| member.role) {
+            Some(Role::Primary) => Membership::Primary,
+            Some(Role::Standby) if self.roles.has_joined(&pod.name) => Membership::Joined,
+            Some(Role::Standby) => Membership::Detached,
+            // A pooler that is not registered, or whose password PostgreSQL refuses, cannot follow a primary.
+            None if self.roles.is_led() && member.is_none_or(|member| member.locked_out) => {
+                Membership::Detached
+            }
+            None => Membership::Unknown,
+        }
+    }
+
+    /// True if a pod is the primary, or if its copies of commits count.
+    pub(super) fn is_full_member(&self, pod: &Pod) -> bool {
+        pod.serving && !pod.terminating && self.roles.has_joined(&pod.name)
+    }
+
+    /// True if commits get enough copies for the durability policy without a pod.
+    pub(super) fn has_copies_without(&self, leaving: &str) -> bool {
+        let counts = |pod: &&Pod| pod.name != leaving && self.is_full_member(pod) && !self.is_leaving(pod);
+        let copies: Vec<&str> = self.pods.iter().filter(counts).map(|pod| pod.cell.as_str()).collect();
+        self.durability.is_met_by(copies.len(), copies.iter().collect::<BTreeSet<_>>().len())
+    }
+}

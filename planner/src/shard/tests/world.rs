@@ -1,0 +1,263 @@
+//! A random world for the arbiter. It simulates a shard, Kubernetes and Multigres, and their failures. The planner sees
+//! only what the API server and the poolers report, and its actions are judged against the true state.
+
+mod events;
+mod judge;
+mod operator;
+mod platform;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::panic::catch_unwind;
+
+use proptest::prelude::*;
+use proptest::strategy::ValueTree;
+use proptest::test_runner::TestRunner;
+use strum::IntoEnumIterator;
+
+use self::events::{Event, History, history, sizes};
+use super::*;
+
+/// The place of an instance: its pool, which is also its cell, and its ordinal.
+type Slot = (usize, i32);
+
+fn name((pool, ordinal): Slot) -> String {
+    format!("p{pool}-{ordinal}")
+}
+
+/// A pod template.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Template {
+    #[default]
+    Works,
+    /// The image of the serving containers does not exist.
+    NoImage,
+    /// The image of the exporter does not exist.
+    NoExporter,
+}
+
+/// The true state of a shard.
+#[expect(clippy::struct_excessive_bools, reason = "each may fail by itself")]
+#[derive(Debug, Default)]
+struct World {
+    pools: Vec<Set>,
+    pods: BTreeMap<Slot, Instance>,
+    volumes: BTreeMap<Slot, Volume>,
+    /// The registered poolers, and those in the cohort. Their pods may be gone.
+    registered: BTreeSet<Slot>,
+    cohort: BTreeSet<Slot>,
+    primary: Option<Slot>,
+    fault: Option<HiddenFault>,
+    /// The newest acknowledged commit.
+    acknowledged: u64,
+    durability: DurabilityPolicy,
+    template: Template,
+    /// The passwords in PostgreSQL, and in the Secret if that exists.
+    password: u32,
+    secret: Option<u32>,
+    /// The request for a backup. The instance that takes it, and the second at which it ends.
+    request: Option<BackupRequest>,
+    backup: Option<(Slot, u64)>,
+    /// The instance that is being rewound, and the second at which this ends.
+    rewind: Option<(Slot, u64)>,
+    is_topology_down: bool,
+    is_forced: bool,
+    is_growing: bool,
+    is_foreign: bool,
+    lacks_backups: bool,
+    refuses_evictions: bool,
+    refuses_departures: bool,
+    now: u64,
+    /// Numbers of the pods that were created, and of those with a broken template.
+    made: usize,
+    wasted: usize,
+    /// The operator's memory, the second at which it started, and true if it started the running backup.
+    memory: ShardMemory,
+    started: u64,
+    awaits_backup: bool,
+}
+
+/// A pool and its StatefulSet.
+#[derive(Debug)]
+struct Set {
+    /// None if the pool was removed from the spec.
+    desired: Option<i32>,
+    replicas: Option<i32>,
+}
+
+#[derive(Debug, Default)]
+struct Volume {
+    /// Its newest commit. None until it has joined for the first time.
+    commit: Option<u64>,
+    damage: Option<Damage>,
+}
+
+/// A reason why a volume does not follow the primary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Damage {
+    /// It has promised a later term.
+    Stranded,
+    /// A rewind helps.
+    Diverged,
+    /// Only a new volume helps.
+    Hopeless,
+    /// Like that, and PostgreSQL does not start.
+    Corrupt,
+}
+
+/// The true state of a pod.
+#[expect(clippy::struct_excessive_bools, reason = "each may fail by itself")]
+#[derive(Clone, Debug, Default)]
+struct Instance {
+    uid: String,
+    template: Template,
+    password: u32,
+    outdated: bool,
+    /// True if it must end, although the cache does not show it yet.
+    doomed: bool,
+    terminating: bool,
+    /// True if its node is down, so that it does not finish terminating.
+    stuck: bool,
+    /// True if the serving containers run.
+    alive: bool,
+    /// True if its pooler has connections to a running PostgreSQL.
+    serving: bool,
+    /// Second since which it serves.
+    since: u64,
+    /// True if its pooler does not start PostgreSQL again.
+    hangs: bool,
+    exporter: bool,
+    /// True if it streams from the primary, if there is one.
+    follows: bool,
+    /// A fault that leaves the instance working.
+    blur: Option<Blur>,
+}
+
+/// A wrong picture of a working instance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Blur {
+    /// Its kubelet is disconnected.
+    CutOff,
+    /// Kubernetes reports its containers as ended.
+    Misreported,
+    /// The operator does not reach its pooler.
+    Unreachable,
+}
+
+impl World {
+    fn new(sizes: &[i32], durability: DurabilityPolicy) -> Self {
+        let pools = sizes.iter().map(|size| Set { desired: Some(*size), replicas: Some(*size) }).collect();
+        let mut world = Self { pools, durability, secret: Some(0), ..Self::default() };
+        world.settle();
+        world
+    }
+
+    fn after(History { sizes, durability, events }: &History) -> Self {
+        let mut world = Self::new(sizes, *durability);
+        for event in events {
+            world.happen(event);
+        }
+        world
+    }
+
+    /// Lets everything except the operator settle.
+    fn settle(&mut self) {
+        for _ in 0..6 {
+            self.progress();
+        }
+        self.now += 70;
+    }
+
+    /// Ends all faults that pass, and lets the operator work until the shard matches its spec, for some hours at most.
+    fn calm_down(&mut self) {
+        self.end_faults();
+        for _ in 0..400 {
+            if self.is_done() {
+                break;
+            }
+            self.follow_advice();
+            self.happen(&Event::Run { passes: 1, seconds: 15, progress: true });
+            self.happen(&Event::Run { passes: 1, seconds: 15, progress: true });
+        }
+    }
+
+    fn is_done(&self) -> bool {
+        let works = |(slot, pod): (&Slot, &Instance)| {
+            !pod.outdated && pod.exporter && pod.password == self.password && self.works(*slot)
+        };
+        self.pools.iter().all(|set| set.replicas.unwrap_or(0) == set.desired.unwrap_or(0))
+            && i32::try_from(self.pods.len()) == Ok(self.pools.iter().filter_map(|set| set.desired).sum())
+            && self.pods.iter().all(works)
+            && self.cohort.iter().eq(self.pods.keys())
+            && self.registered == self.cohort
+            && self.serves_writes()
+            && self.secret == Some(self.password)
+            && self.request.is_none()
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 2000, ..ProptestConfig::default() })]
+
+    /// The judge checks each action, and each pod that a StatefulSet removes.
+    #[test]
+    fn no_action_breaks_an_invariant(history in history()) {
+        World::after(&history);
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 500, max_global_rejects: u32::MAX, ..ProptestConfig::default() })]
+
+    #[test]
+    fn once_faults_stop_the_shard_reaches_its_spec(history in history(), wanted in sizes()) {
+        let mut world = World::after(&History { durability: DurabilityPolicy::AtLeast2, ..history });
+        for (pool, replicas) in wanted.into_iter().enumerate() {
+            world.happen(&if replicas > 0 { Event::Scale(pool, replicas) } else { Event::Drop(pool) });
+        }
+        world.happen(&Event::Change(Template::Works));
+        prop_assume!(!world.needs_a_person());
+        world.calm_down();
+        prop_assert!(world.is_done(), "{world:#?}\n{:#?}", decide(&mut world.observe(), &mut world.memory.clone()));
+    }
+
+    /// An instance whose PostgreSQL can no longer start does not prevent its own removal.
+    #[test]
+    fn a_corrupt_instance_is_removed(sizes in sizes(), pool in 0..3_usize) {
+        prop_assume!(sizes[pool] > 0);
+        let mut world = World::new(&sizes, DurabilityPolicy::AtLeast2);
+        let last = sizes[..=pool].iter().sum::<i32>() - 1;
+        world.happen(&Event::Damage(usize::try_from(last).unwrap(), Damage::Corrupt));
+        world.happen(&Event::Scale(pool, sizes[pool] - 1));
+        world.happen(&Event::Run { passes: 10, seconds: 5, progress: true });
+        prop_assert!(world.is_done(), "{world:#?}");
+    }
+
+    #[test]
+    fn a_broken_template_disrupts_only_one_instance(sizes in sizes(), exporter: bool) {
+        let mut world = World::new(&sizes, DurabilityPolicy::AtLeast2);
+        world.happen(&Event::Change(if exporter { Template::NoExporter } else { Template::NoImage }));
+        world.happen(&Event::Run { passes: 30, seconds: 15, progress: true });
+        let ready = world.pods.iter().filter(|(slot, pod)| pod.exporter && world.works(**slot)).count();
+        prop_assert_eq!((world.wasted, ready + 1), (1, world.pods.len()));
+    }
+}
+
+/// Each guard is removed in turn. Some history must then break an invariant, which it keeps with the guard.
+#[test]
+fn every_guard_is_needed() {
+    const HISTORIES: usize = 50_000;
+    for guard in Guard::iter() {
+        let (mut runner, strategy) = (TestRunner::deterministic(), history());
+        let mut histories =
+            (1..=HISTORIES).map(|number| (number, strategy.new_tree(&mut runner).unwrap().current()));
+        REMOVED.set(Some(guard));
+        let broken = histories.find_map(|(number, history)| {
+            let panic = catch_unwind(|| World::after(&history)).err()?;
+            Some((number, history, panic.downcast::<String>().unwrap()))
+        });
+        REMOVED.set(None);
+        let (number, history, invariant) = broken.unwrap_or_else(|| panic!("no history needs {guard:?}"));
+        World::after(&history);
+        println!("without {guard:?}, in history {number}: {}", invariant.lines().next().unwrap());
+    }
+}

@@ -1,0 +1,228 @@
+//! The things that happen to a shard.
+
+use proptest::sample::select;
+
+use super::*;
+
+/// A shard, and what happens to it.
+#[derive(Clone, Debug)]
+pub struct History {
+    pub sizes: Vec<i32>,
+    pub durability: DurabilityPolicy,
+    pub events: Vec<Event>,
+}
+
+/// Numbers of pods are taken modulo the number of existing ones.
+#[derive(Clone, Debug)]
+pub enum Event {
+    /// The operator makes passes, some seconds apart. Without `progress`, Kubernetes and Multigres stand still.
+    Run {
+        passes: usize,
+        seconds: u64,
+        progress: bool,
+    },
+    /// The template of all pools changes.
+    Change(Template),
+    Scale(usize, i32),
+    /// A pool is removed from the spec.
+    Drop(usize),
+    /// A StatefulSet is deleted without its pods.
+    Vanish(usize),
+    /// Volumes grow, for which a StatefulSet is deleted without its pods.
+    Grow(usize),
+    /// The Secret gets another password, or is deleted.
+    Secret {
+        exists: bool,
+    },
+    /// A backup is requested. It may have waited for long already.
+    Ask {
+        is_old: bool,
+    },
+    /// A person allows the rollout to continue without a primary.
+    Force,
+    /// A person deletes a pod.
+    Delete(usize),
+    /// The containers of a pod crash.
+    Crash(usize),
+    /// PostgreSQL of a pod ends, and its pooler does not start it again.
+    Hang(usize),
+    /// The node of a pod goes down.
+    LoseNode(usize),
+    FailExporter(usize),
+    Blur(usize, Blur),
+    Damage(usize, Damage),
+    /// A failover is abandoned after it has reached all standbys.
+    StrandAll,
+    Fault(HiddenFault),
+    TopologyDown,
+    /// The backups get the mark of another cluster.
+    Foreign,
+    LoseBackups,
+    /// A user's disruption budget refuses all evictions.
+    RefuseEvictions,
+    /// The primary fails to remove members from the cohort.
+    RefuseDepartures,
+    /// The operator restarts.
+    Restart,
+    /// All faults end that pass without the operator.
+    EndFaults,
+}
+
+pub fn sizes() -> impl Strategy<Value = Vec<i32>> {
+    proptest::collection::vec(0..3_i32, 3)
+        .prop_filter("three instances", |sizes| sizes.iter().sum::<i32>() >= 3)
+}
+
+fn event() -> impl Strategy<Value = Event> {
+    let (pod, pool) = (|| 0..6_usize, || 0..3_usize);
+    let people = prop_oneof![
+        4 => select(&[Template::Works, Template::Works, Template::NoImage, Template::NoExporter]).prop_map(Event::Change),
+        4 => (pool(), 0..4_i32).prop_map(|(pool, replicas)| Event::Scale(pool, replicas)),
+        1 => pool().prop_map(Event::Drop),
+        1 => pool().prop_map(Event::Vanish),
+        1 => pool().prop_map(Event::Grow),
+        2 => any::<bool>().prop_map(|exists| Event::Secret { exists }),
+        2 => any::<bool>().prop_map(|is_old| Event::Ask { is_old }),
+        1 => Just(Event::Force),
+        1 => pod().prop_map(Event::Delete),
+    ];
+    let damages = &[Damage::Stranded, Damage::Diverged, Damage::Hopeless, Damage::Corrupt];
+    let instances = prop_oneof![
+        2 => pod().prop_map(Event::Crash),
+        2 => pod().prop_map(Event::Hang),
+        1 => pod().prop_map(Event::LoseNode),
+        1 => pod().prop_map(Event::FailExporter),
+        2 => (pod(), select(&[Blur::CutOff, Blur::Misreported, Blur::Unreachable])).prop_map(|(pod, blur)| Event::Blur(pod, blur)),
+        4 => (pod(), select(damages)).prop_map(|(pod, damage)| Event::Damage(pod, damage)),
+        1 => Just(Event::StrandAll),
+        2 => select(&[HiddenFault::FullVolume, HiddenFault::UnfinishedPromotion]).prop_map(Event::Fault),
+    ];
+    let others = select(&[
+        Event::TopologyDown,
+        Event::Foreign,
+        Event::LoseBackups,
+        Event::RefuseEvictions,
+        Event::RefuseDepartures,
+        Event::Restart,
+        Event::EndFaults,
+    ]);
+    let run = (1..10_usize, select(&[1, 5, 15, 15, 70]), proptest::bool::weighted(0.8))
+        .prop_map(|(passes, seconds, progress)| Event::Run { passes, seconds, progress });
+    prop_oneof![4 => run, 3 => people, 3 => instances, 1 => others]
+}
+
+pub fn history() -> impl Strategy<Value = History> {
+    let durability = select(&[DurabilityPolicy::AtLeast2, DurabilityPolicy::MultiCellAtLeast2]);
+    (sizes(), durability, proptest::collection::vec(event(), 0..24))
+        .prop_map(|(sizes, durability, events)| History { sizes, durability, events })
+}
+
+impl World {
+    pub fn happen(&mut self, event: &Event) {
+        match *event {
+            Event::Run { passes, seconds, progress } => {
+                for _ in 0..passes {
+                    self.pass();
+                    self.now += seconds;
+                    if progress {
+                        self.progress();
+                    }
+                }
+            }
+            Event::Change(template) => {
+                self.template = template;
+                self.outdate();
+            }
+            Event::Scale(pool, replicas) => self.pools[pool].desired = Some(replicas),
+            Event::Drop(pool) => self.pools[pool].desired = None,
+            Event::Vanish(pool) => self.vanish(pool),
+            Event::Grow(pool) => {
+                self.vanish(pool);
+                self.is_growing = true;
+            }
+            Event::Secret { exists } => self.secret = exists.then_some(self.password + 1),
+            Event::Ask { is_old } => {
+                let created = self.time() - Duration::from_hours(is_old.into());
+                self.request.get_or_insert(BackupRequest { created, ..BackupRequest::default() });
+            }
+            Event::Force => self.is_forced = true,
+            Event::Delete(pod) => self.hurt(pod, |pod| pod.terminating = true),
+            Event::Crash(pod) => self.hurt(pod, |pod| pod.alive = false),
+            Event::Hang(pod) => self.hurt(pod, |pod| pod.hangs = true),
+            Event::LoseNode(pod) => {
+                self.hurt(pod, |pod| (pod.alive, pod.terminating, pod.stuck) = (false, true, true));
+            }
+            Event::FailExporter(pod) => self.hurt(pod, |pod| pod.exporter = false),
+            Event::Blur(pod, blur) => self.hurt(pod, |pod| pod.blur = Some(blur)),
+            Event::Damage(pod, damage) => {
+                self.slot(pod).into_iter().for_each(|slot| self.damage(slot, damage));
+            }
+            Event::StrandAll => {
+                self.cohort.clone().into_iter().for_each(|slot| self.damage(slot, Damage::Stranded));
+            }
+            Event::Fault(fault) => self.fault = self.primary.map(|_| fault),
+            Event::TopologyDown => self.is_topology_down = true,
+            Event::Foreign => self.is_foreign = true,
+            Event::LoseBackups => self.lacks_backups = true,
+            Event::RefuseEvictions => self.refuses_evictions = true,
+            Event::RefuseDepartures => self.refuses_departures = true,
+            Event::Restart => {
+                (self.memory, self.started, self.awaits_backup) = (ShardMemory::default(), self.now, false);
+                // The rewind ends with its caller, and the new process lists the pods.
+                self.rewind = None;
+                self.pods.values_mut().for_each(|pod| pod.terminating |= pod.doomed);
+            }
+            Event::EndFaults => self.end_faults(),
+        }
+        self.follow_consequences();
+    }
+
+    pub fn end_faults(&mut self) {
+        (self.is_topology_down, self.is_growing, self.is_foreign) = (false, false, false);
+        (self.lacks_backups, self.refuses_evictions, self.refuses_departures) = (false, false, false);
+        self.secret.get_or_insert(self.password);
+        self.pods.values_mut().for_each(|pod| (pod.stuck, pod.blur) = (false, None));
+    }
+
+    /// A person does what the status says about pods that were started with a wrong password while no primary serves.
+    pub fn follow_advice(&mut self) {
+        if !self.serves_writes() {
+            self.secret = Some(self.password);
+            for pod in self.pods.values_mut().filter(|pod| !pod.serving && pod.password != self.password) {
+                pod.terminating = true;
+            }
+        }
+    }
+
+    pub fn outdate(&mut self) {
+        self.pods.values_mut().for_each(|pod| pod.outdated = true);
+    }
+
+    /// Deletes a StatefulSet, which has ended its surplus pods before.
+    fn vanish(&mut self, pool: usize) {
+        self.pools[pool].replicas = None;
+        for (slot, pod) in &mut self.pods {
+            pod.terminating |= pod.doomed && slot.0 == pool;
+        }
+    }
+
+    fn slot(&self, pod: usize) -> Option<Slot> {
+        self.pods.keys().nth(pod % self.pods.len().max(1)).copied()
+    }
+
+    fn hurt(&mut self, pod: usize, harm: impl FnOnce(&mut Instance)) {
+        if let Some(pod) = self.slot(pod).and_then(|slot| self.pods.get_mut(&slot)) {
+            harm(pod);
+        }
+    }
+
+    /// Only corruption can hit a primary, and only members of the cohort are recruited.
+    fn damage(&mut self, slot: Slot, damage: Damage) {
+        let is_standby = self.primary.is_some_and(|primary| primary != slot) && self.cohort.contains(&slot);
+        if let Some(volume) = self.volumes.get_mut(&slot).filter(|volume| volume.commit.is_some())
+            && (is_standby || damage == Damage::Corrupt)
+        {
+            volume.damage.get_or_insert(damage);
+        }
+    }
+}

@@ -1,0 +1,175 @@
+//! Checks each action against the true state of a shard.
+
+use super::operator::slot_of;
+use super::*;
+
+impl World {
+    pub fn judge(&self, action: &Action) {
+        let check = |holds: bool, invariant: &str| assert!(holds, "{invariant}\n{action:?}\n{self:#?}");
+        if action.is_planned() || *action == Action::ChangePassword {
+            check(self.rewind.is_none(), "a planned change disturbs a rewind");
+            check(self.backup.is_none(), "a planned change disturbs a backup");
+        }
+        match action {
+            Action::End { pod, cause, .. } => self.judge_end(slot_of(pod), cause, &check),
+            Action::Free(pod) | Action::LeaveCohort(pod) => {
+                check(!self.works(slot_of(pod)), "a working instance leaves the cohort");
+                self.judge_copies(slot_of(pod), &check);
+            }
+            Action::Rewind(pod) => self.judge_repair(slot_of(pod), &check),
+            Action::Recreate { pod, .. } => {
+                self.judge_repair(slot_of(pod), &check);
+                self.judge_copies(slot_of(pod), &check);
+                check(self.secret.is_some(), "the new pod cannot start");
+                check(!self.lacks_backups, "the new volume cannot be restored");
+            }
+            Action::ChangePassword => {
+                check(
+                    self.pods.values().all(|pod| pod.alive && !pod.doomed),
+                    "the rollout of a password cannot begin",
+                );
+            }
+            Action::Shrink { pool, replicas, .. } => {
+                let slot = slot_of(&format!("{pool}-{replicas}"));
+                check(self.primary != Some(slot), "the primary is removed");
+                self.judge_removal(slot, &check);
+            }
+            Action::Backup(BackupStep::Take { pod, .. }) => {
+                check(self.backup.is_none(), "two backups run at once");
+                check(self.works(slot_of(pod)) && !self.is_foreign, "a backup cannot succeed");
+                check(
+                    self.pods.values().all(|pod| pod.stuck || !pod.terminating),
+                    "a backup begins during a step",
+                );
+            }
+            Action::Backup(_) | Action::KeepVolume { .. } | Action::Move(_) => {}
+        }
+    }
+
+    fn judge_end(&self, slot: Slot, cause: &Cause, check: &dyn Fn(bool, &str)) {
+        check(!self.pods[&slot].terminating, "a pod is ended twice");
+        if let Cause::Orphaned { .. } = cause {
+            return self.judge_removal(slot, check);
+        }
+        check(self.secret.is_some(), "the new pod cannot start");
+        if cause.deposes() {
+            check(!self.serves_writes(), "a primary that serves is deposed");
+            let can_vote = |other: &Slot| {
+                *other == slot || (self.is_present(*other) && self.answering(*other).is_some())
+            };
+            check(self.cohort.iter().all(can_vote), "the primary is deposed while a standby is away");
+        } else if cause.restarts() {
+            self.judge_repair(slot, check);
+        } else if self.works(slot) || !cause.is_idle() {
+            check(self.secret == Some(self.password), "the new pod cannot log in");
+            self.judge_disruption(slot, *cause == Cause::Forced, check);
+        }
+    }
+
+    /// A repair touches nothing that works, and is the only thing that happens to the shard.
+    fn judge_repair(&self, slot: Slot, check: &dyn Fn(bool, &str)) {
+        check(!self.works(slot), "a working instance is repaired");
+        check(self.rewind.is_none(), "two repairs run at once");
+        check(!self.is_growing, "a repair runs while volumes grow");
+        check(!self.is_foreign, "a repair depends on foreign backups");
+        check(self.wanted().all(|other| self.is_present(other)), "a repair disrupts a second instance");
+        if self.pods[&slot].serving {
+            let is_locked_out =
+                |other: &Slot| self.pods.get(other).is_some_and(|pod| pod.password != self.password);
+            let others_work =
+                self.cohort.iter().all(|other| *other == slot || self.works(*other) || is_locked_out(other));
+            check(others_work, "a running instance is repaired although others fail too");
+        }
+    }
+
+    fn judge_removal(&self, slot: Slot, check: &dyn Fn(bool, &str)) {
+        self.judge_copies(slot, check);
+        // Together with a second missing member, it would prevent each election.
+        let others_return = self.cohort.iter().all(|other| *other == slot || self.returns(*other));
+        check(others_return || !self.cohort.contains(&slot), "two members of the cohort are gone");
+        if self.works(slot) {
+            self.judge_disruption(slot, false, check);
+        }
+    }
+
+    /// All other instances have been serving for long enough that all components know this.
+    fn judge_disruption(&self, slot: Slot, is_forced: bool, check: &dyn Fn(bool, &str)) {
+        check(self.wanted().all(|other| self.is_present(other)), "a second instance is disrupted");
+        for (other, pod) in self.pods.iter().filter(|(other, _)| **other != slot) {
+            check(pod.serving, "an instance is disrupted while another one is down");
+            check(
+                self.now - pod.since >= if is_forced { 60 } else { 10 },
+                "another instance has only just started",
+            );
+            let is_due = pod.outdated || other.1 >= self.pools[other.0].desired.unwrap_or(0);
+            check(pod.exporter || is_due, "a rollout continues although a new pod fails");
+            check(
+                self.works(*other) || is_due || is_forced,
+                "a rollout continues although a new pod does not follow",
+            );
+        }
+        if is_forced {
+            check(self.is_forced, "nobody has forced the rollout");
+        } else {
+            check(self.cohort.iter().all(|member| self.is_present(*member)), "no election would be possible");
+            self.judge_copies(slot, check);
+        }
+    }
+
+    fn judge_copies(&self, slot: Slot, check: &dyn Fn(bool, &str)) {
+        check(self.serves_writes(), "an instance is given up while no writes are served");
+        check(self.are_enough(&self.copies(Some(slot))), "a copy of the quorum is given up");
+    }
+
+    /// The disruption budget counts exactly the instances.
+    pub fn assert_counted(&self, shard: &ShardState) {
+        let of_pool = |(index, set): (usize, &Set)| {
+            let pods = self.pods.keys().filter(|slot| slot.0 == index);
+            let highest = pods.clone().map(|slot| slot.1 + 1).max().unwrap_or(0);
+            let made = set.replicas.or(set.desired.map(|_| highest)).unwrap_or(0);
+            i32::try_from(pods.count()).unwrap().max(made).max(set.desired.unwrap_or(0))
+        };
+        assert_eq!(shard.expected(), self.pools.iter().enumerate().map(of_pool).sum::<i32>());
+    }
+
+    /// The instances that exist or should exist.
+    fn wanted(&self) -> impl Iterator<Item = Slot> {
+        let of_pool = |(index, set): (usize, &Set)| {
+            (0..set.desired.max(set.replicas).unwrap_or(0)).map(move |at| (index, at))
+        };
+        self.pools.iter().enumerate().flat_map(of_pool).chain(self.pods.keys().copied())
+    }
+
+    fn is_present(&self, slot: Slot) -> bool {
+        self.pods.get(&slot).is_some_and(|pod| !pod.terminating && !pod.doomed)
+    }
+
+    /// False if a member of the cohort will never answer again.
+    fn returns(&self, slot: Slot) -> bool {
+        let set = &self.pools[slot.0];
+        let mut pods = self.pods.keys().filter(|other| other.0 == slot.0);
+        let is_wanted = match (set.replicas, set.desired) {
+            (Some(replicas), _) => slot.1 < replicas,
+            // The new StatefulSet recreates all ordinals up to the highest one that exists.
+            (None, Some(desired)) => slot.1 < desired || pods.any(|other| slot.1 <= other.1),
+            (None, None) => self.is_present(slot) && self.pods[&slot].template != Template::NoImage,
+        };
+        is_wanted && self.volumes.get(&slot).is_some_and(|volume| volume.damage != Some(Damage::Corrupt))
+    }
+
+    /// True if two instances have faults that only the operator mends, or that nobody does. It repairs an instance only
+    /// while the rest of the cohort works. Stranded standbys count as one fault.
+    pub fn needs_a_person(&self) -> bool {
+        let damage = |slot: &Slot| self.volumes.get(slot).and_then(|volume| volume.damage);
+        let is_faulty = |slot: &&Slot| {
+            damage(slot).is_some_and(|damage| damage != Damage::Stranded)
+                || self.pods.get(slot).is_some_and(|pod| pod.hangs)
+                || (self.cohort.contains(slot) && !self.returns(**slot))
+                // No standby can connect to a primary with a full volume.
+                || (self.fault == Some(HiddenFault::FullVolume) && !(self.works(**slot) && self.is_present(**slot)))
+        };
+        let is_stranded = self.cohort.iter().any(|slot| damage(slot) == Some(Damage::Stranded));
+        let faults = self.registered.iter().filter(is_faulty).count();
+        faults + usize::from(is_stranded) + usize::from(self.fault.is_some()) > 1
+    }
+}

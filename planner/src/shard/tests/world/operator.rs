@@ -1,0 +1,209 @@
+//! Simulates the operator, which observes the shard and carries out the decision.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use multigres_crds::v1alpha1::ShardBackup;
+
+use super::*;
+
+/// Durations of a backup and of a rewind, in seconds.
+const BACKUP: u64 = 100;
+const REWIND: u64 = 40;
+
+impl World {
+    pub fn time(&self) -> Timestamp {
+        Timestamp::from_second(2_000_000_000 + i64::try_from(self.now).unwrap()).unwrap()
+    }
+
+    pub fn observe(&self) -> ShardState {
+        let (now, roles) = (Moment(Duration::from_secs(self.now)), self.roles());
+        let pool = |(index, set): (usize, &Set)| {
+            let exists =
+                set.desired.or(set.replicas).is_some() || self.pods.keys().any(|slot| slot.0 == index);
+            let (name, desired) = (format!("p{index}"), set.desired.unwrap_or(0));
+            exists.then(|| Pool {
+                set: name.clone(),
+                name,
+                desired,
+                current: set.replicas,
+                leftover: set.desired.is_none(),
+            })
+        };
+        let restorable = if self.lacks_backups { Err(String::new()) } else { Ok(()) };
+        ShardState {
+            now,
+            time: self.time(),
+            durability: self.durability,
+            may_recreate: true,
+            forced_at: self.is_forced.then(|| self.time()),
+            pools: self.pools.iter().enumerate().filter_map(pool).collect(),
+            pods: self.pods.iter().map(|(slot, pod)| self.pod(*slot, pod, &roles)).collect(),
+            password: match self.secret {
+                None => Password::Missing,
+                Some(secret) if secret == self.password => Password::Right,
+                Some(_) if roles.is_led() => Password::New,
+                Some(_) => Password::Pending,
+            },
+            roles,
+            growth: self.is_growing.then(Growth::default),
+            rewinding: self.rewind.map(|(slot, _)| name(slot)),
+            foreign: self.is_foreign.then(|| (crate::Reason::ForeignBackups, String::new())),
+            backups: Backups {
+                requests: self.request.iter().cloned().collect(),
+                task: self
+                    .backup
+                    .filter(|_| self.awaits_backup)
+                    .map(|(slot, _)| BackupTask::Take(name(slot))),
+                from_standbys: true,
+                restorable: self.memory.needs_backup(now).then_some(restorable),
+                ..Backups::default()
+            },
+            ..ShardState::default()
+        }
+    }
+
+    /// A pod as Kubernetes reports it.
+    fn pod(&self, slot: Slot, pod: &Instance, roles: &Roles) -> Pod {
+        // If the poolers do not tell that an instance works, a wrong report cannot be recognized.
+        let running = pod.alive && !(pod.blur == Some(Blur::Misreported) && roles.has_joined(&name(slot)));
+        let serving = running && pod.serving && pod.blur != Some(Blur::CutOff);
+        Pod {
+            name: name(slot),
+            uid: pod.uid.clone(),
+            pool: format!("p{}", slot.0),
+            ordinal: slot.1,
+            cell: slot.0.to_string(),
+            ready: serving && pod.exporter,
+            running,
+            serving,
+            ready_for: Duration::from_secs(if serving { self.now - pod.since.max(self.started) } else { 0 }),
+            terminating: pod.terminating,
+            is_overdue: pod.stuck,
+            outdated: pod.outdated.then_some(Outdated::Template),
+            is_left_behind: false,
+        }
+    }
+
+    /// The pod in a slot, if the operator reaches its pooler.
+    pub fn answering(&self, slot: Slot) -> Option<&Instance> {
+        self.pods
+            .get(&slot)
+            .filter(|pod| pod.alive && pod.blur != Some(Blur::Unreachable) && !self.is_topology_down)
+    }
+
+    /// The roles as the poolers report them.
+    fn roles(&self) -> Roles {
+        if self.is_topology_down {
+            return Roles { unseen: vec!["topology".to_owned()], ..Roles::default() };
+        }
+        let primary = self.primary.filter(|slot| self.answering(*slot).is_some());
+        let mut roles = Roles { primary: primary.map(name), ..Roles::default() };
+        for &slot in &self.registered {
+            let mut member = PoolerState {
+                in_cohort: primary.is_some() && self.cohort.contains(&slot),
+                ..Default::default()
+            };
+            if let Some(pod) = self.answering(slot).filter(|pod| !pod.terminating) {
+                let volume = &self.volumes[&slot];
+                let is_primary = primary == Some(slot);
+                member.role = pod.serving.then_some(if is_primary { Role::Primary } else { Role::Standby });
+                member.streaming = pod.follows && self.primary.is_some_and(|primary| primary != slot);
+                member.locked_out = !pod.serving && !pod.hangs && pod.password != self.password;
+                member.stopped = pod.hangs || volume.damage == Some(Damage::Corrupt);
+                member.has_taken_part = volume.commit.is_some();
+                member.abandoned = primary.is_some() && volume.damage == Some(Damage::Stranded);
+                member.hidden_fault = self.fault.filter(|_| is_primary);
+            } else if self.pods.get(&slot).is_some_and(|pod| pod.stuck || !pod.terminating) {
+                // A pooler that was shut down says so in its record.
+                roles.unseen.push(name(slot));
+            }
+            roles.members.insert(name(slot), member);
+        }
+        let mut copies = self.copies(None);
+        copies.retain(|slot| self.answering(*slot).is_some());
+        if primary.is_some() && self.fault.is_none() && self.are_enough(&copies) {
+            roles.serving_writes = Truth::True;
+        }
+        roles
+    }
+
+    pub fn pass(&mut self) {
+        let mut shard = self.observe();
+        let decision = decide(&mut shard, &mut self.memory);
+        self.assert_counted(&shard);
+        if let Some(action) = &decision.action {
+            self.judge(action);
+            let outcome = self.take(action);
+            self.memory.note(action, outcome, shard.now);
+        }
+        for departure in decision.departures.iter().filter(|_| !self.refuses_departures) {
+            let (Departure::Gone(pod) | Departure::Ended(pod)) = departure;
+            let slot = slot_of(pod);
+            assert!(!self.works(slot), "{pod} departs although it works");
+            self.cohort.remove(&slot);
+            self.registered.retain(|other| *other != slot || matches!(departure, Departure::Ended(_)));
+        }
+        for (index, set) in
+            self.pools.iter_mut().enumerate().filter(|(_, set)| set.desired.or(set.replicas).is_some())
+        {
+            let is_needed = set.desired.is_some() || self.pods.keys().any(|slot| slot.0 == index);
+            set.replicas =
+                Some(decision.replicas[&format!("p{index}")]).filter(|replicas| *replicas > 0 || is_needed);
+        }
+        self.follow_consequences();
+    }
+
+    fn take(&mut self, action: &Action) -> Outcome {
+        match action {
+            Action::End { cause, .. } if self.refuses_evictions && !cause.is_idle() && !cause.deposes() => {
+                return Outcome::Failed;
+            }
+            Action::Free(_) | Action::LeaveCohort(_) | Action::Recreate { .. } if self.refuses_departures => {
+                return Outcome::Failed;
+            }
+            Action::End { pod, .. } => self.doom(slot_of(pod)),
+            Action::Free(pod) | Action::LeaveCohort(pod) => {
+                self.cohort.remove(&slot_of(pod));
+                self.end_promises();
+            }
+            Action::Rewind(pod) => self.rewind = Some((slot_of(pod), self.now + REWIND)),
+            Action::Recreate { pod, .. } => {
+                self.cohort.remove(&slot_of(pod));
+                self.volumes.insert(slot_of(pod), Volume::default());
+                self.doom(slot_of(pod));
+            }
+            Action::ChangePassword => {
+                self.password = self.secret.unwrap();
+                self.outdate();
+            }
+            Action::Shrink { pool, replicas, .. } => {
+                let slot = slot_of(&format!("{pool}-{replicas}"));
+                self.doom(slot);
+                self.volumes.retain(|other, _| *other != slot || self.pods.contains_key(&slot));
+            }
+            Action::Backup(BackupStep::Take { pod, .. }) => {
+                let part = ShardBackup {
+                    pooler: Some(pod.clone()),
+                    start_time: Some(Time(self.time())),
+                    ..Default::default()
+                };
+                self.request.as_mut().unwrap().part = Some(part);
+                (self.backup, self.awaits_backup) = (Some((slot_of(pod), self.now + BACKUP)), true);
+            }
+            // A pooler answers only after its backup has ended.
+            Action::Backup(_) if self.backup.is_none() => self.request.as_mut().unwrap().part = None,
+            Action::Backup(_) | Action::KeepVolume { .. } | Action::Move(_) => {}
+        }
+        Outcome::Done
+    }
+
+    fn doom(&mut self, slot: Slot) {
+        if let Some(pod) = self.pods.get_mut(&slot) {
+            pod.doomed = true;
+        }
+    }
+}
+
+pub fn slot_of(pod: &str) -> Slot {
+    let (pool, ordinal) = pod.strip_prefix('p').unwrap().split_once('-').unwrap();
+    (pool.parse().unwrap(), ordinal.parse().unwrap())
+}

@@ -1,0 +1,136 @@
+//! Simulates Kubernetes and Multigres.
+
+use super::*;
+
+impl World {
+    /// Each pod makes one step, a client writes, and backups and rewinds end when they are due.
+    pub fn progress(&mut self) {
+        for slot in self.pods.keys().copied().collect::<Vec<_>>() {
+            self.advance(slot);
+        }
+        for pool in 0..self.pools.len() {
+            for ordinal in 0..self.pools[pool].replicas.unwrap_or(0) {
+                self.create((pool, ordinal));
+            }
+        }
+        self.follow_consequences();
+        if self.serves_writes() {
+            self.acknowledged += 1;
+            for slot in self.copies(None) {
+                self.volumes.get_mut(&slot).unwrap().commit = Some(self.acknowledged);
+            }
+        }
+        if self.backup.take_if(|(_, end)| *end <= self.now).is_some() && self.awaits_backup {
+            self.request = None;
+        }
+        if let Some((slot, _)) = self.rewind.take_if(|(_, end)| *end <= self.now) {
+            self.volumes.get_mut(&slot).unwrap().damage.take_if(|damage| *damage == Damage::Diverged);
+            self.memory.note_rewind(&self.pods[&slot].uid, true, Moment(Duration::from_secs(self.now)));
+        }
+    }
+
+    fn create(&mut self, slot: Slot) {
+        if !self.pods.contains_key(&slot) {
+            self.made += 1;
+            self.wasted += usize::from(self.template != Template::Works);
+            self.volumes.entry(slot).or_default();
+            self.pods.insert(
+                slot,
+                Instance { uid: self.made.to_string(), template: self.template, ..Instance::default() },
+            );
+        }
+    }
+
+    fn advance(&mut self, slot: Slot) {
+        let (pod, volume) = (self.pods.get_mut(&slot).unwrap(), self.volumes.get_mut(&slot).unwrap());
+        let set = &self.pools[slot.0];
+        let stays = slot.1 < set.replicas.or(set.desired.map(|_| i32::MAX)).unwrap_or(0);
+        pod.exporter = pod.template != Template::NoExporter;
+        if pod.terminating {
+            if !pod.stuck {
+                self.pods.remove(&slot);
+                self.volumes.retain(|other, _| stays || *other != slot);
+            }
+        } else if pod.doomed || set.replicas.is_some() && !stays {
+            assert!(pod.doomed, "a StatefulSet removes {slot:?} without a step");
+            pod.terminating = true;
+        } else if !pod.alive {
+            if let Some(password) = self.secret.filter(|_| pod.template != Template::NoImage) {
+                (pod.alive, pod.hangs, pod.password) = (true, false, password);
+                self.registered.insert(slot);
+            }
+        } else if !pod.serving {
+            pod.serving =
+                pod.password == self.password && !pod.hangs && volume.damage != Some(Damage::Corrupt);
+            pod.since = self.now;
+        } else if volume.damage.is_none()
+            && self.primary.is_some()
+            && self.fault != Some(HiddenFault::FullVolume)
+        {
+            (pod.follows, volume.commit) = (true, Some(self.acknowledged));
+            self.cohort.insert(slot);
+        }
+    }
+
+    /// Whatever has failed stops serving and following, and the orchestrators elect a primary if they can.
+    pub fn follow_consequences(&mut self) {
+        for (slot, pod) in &mut self.pods {
+            let damage = self.volumes.get(slot).and_then(|volume| volume.damage);
+            pod.serving &= pod.alive && !pod.hangs && !pod.terminating && damage != Some(Damage::Corrupt);
+            pod.follows &= pod.serving && damage.is_none();
+        }
+        let serves = |slot: &Slot| self.pods.get(slot).is_some_and(|pod| pod.serving);
+        self.primary = self.primary.filter(serves);
+        self.backup = self.backup.filter(|(slot, _)| serves(slot) && self.primary.is_some());
+        self.awaits_backup &= self.backup.is_some() || self.request.is_none();
+        self.rewind = self.rewind.filter(|(slot, _)| self.pods.get(slot).is_some_and(|pod| !pod.terminating));
+        // An election needs all members of the cohort but one.
+        if self.primary.is_none() && self.cohort.iter().filter(|slot| !serves(slot)).count() < 2 {
+            self.elect();
+        }
+        let newest = self.volumes.values().filter_map(|volume| volume.commit).max().unwrap_or(0);
+        assert!(newest >= self.acknowledged, "commit {} is lost", self.acknowledged);
+    }
+
+    fn elect(&mut self) {
+        let is_able = |(slot, pod): &(&Slot, &Instance)| {
+            let Volume { commit, damage } = &self.volumes[slot];
+            pod.serving
+                && commit.unwrap_or(0) >= self.acknowledged
+                && damage.is_none_or(|damage| damage == Damage::Stranded)
+        };
+        let Some((&slot, _)) = self.pods.iter().find(is_able) else { return };
+        (self.primary, self.fault) = (Some(slot), None);
+        self.cohort.insert(slot);
+        self.volumes.get_mut(&slot).unwrap().commit = Some(self.acknowledged);
+        self.end_promises();
+    }
+
+    /// A newer rule lets stranded standbys follow again.
+    pub fn end_promises(&mut self) {
+        for volume in self.volumes.values_mut() {
+            volume.damage.take_if(|damage| *damage == Damage::Stranded);
+        }
+    }
+
+    /// True if an instance is the primary, or follows it as a member of the cohort.
+    pub fn works(&self, slot: Slot) -> bool {
+        let follows = self.pods.get(&slot).is_some_and(|pod| pod.follows) && self.cohort.contains(&slot);
+        self.primary.is_some_and(|primary| primary == slot || follows)
+    }
+
+    /// The instances that get each commit. If one is about to be disrupted, those that will remain.
+    pub fn copies(&self, without: Option<Slot>) -> Vec<Slot> {
+        let stays = |slot: &Slot| without.is_none_or(|without| without != *slot && !self.pods[slot].doomed);
+        self.pods.keys().copied().filter(|slot| self.works(*slot) && stays(slot)).collect()
+    }
+
+    pub fn are_enough(&self, copies: &[Slot]) -> bool {
+        let is_spread = copies.iter().any(|(pool, _)| *pool != copies[0].0);
+        copies.len() >= 2 && (is_spread || self.durability == DurabilityPolicy::AtLeast2)
+    }
+
+    pub fn serves_writes(&self) -> bool {
+        self.fault.is_none() && self.are_enough(&self.copies(None))
+    }
+}

@@ -1,0 +1,199 @@
+//! Reasons for waiting, with their texts for the status and for the plugin.
+
+use std::fmt;
+
+use super::{Action, Growth, NewRoot};
+use crate::Reason;
+
+/// Reason why a pod is not disrupted, or why a shard does not match its spec yet. Texts in the variants are names of
+/// pods, unless the comment says otherwise.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Wait {
+    /// A step of the rollout is being taken.
+    Step(Action),
+    /// A pod is left behind in the topology root of the cluster.
+    Move(String, NewRoot),
+    /// An instance is being rewound.
+    Rewind(String),
+    /// An instance takes a backup.
+    Backup(String),
+    /// A volume grows.
+    Growth(Growth),
+    /// A new pod would not get the password that PostgreSQL has.
+    Password,
+    /// The topology root or the backups belong to another cluster, as the message says.
+    Foreign(Reason, String),
+    /// No primary is known to serve writes.
+    NoPrimary {
+        /// True if a person can let the rollout continue.
+        can_be_forced: bool,
+    },
+    /// This topology, cell or pooler does not answer.
+    NoAnswer(String),
+    /// The StatefulSet of this pool must be recreated.
+    NoStatefulSet(String),
+    /// A pod does not exist.
+    NoPod {
+        /// Name of its pool.
+        pool: String,
+        /// Its ordinal.
+        ordinal: i32,
+    },
+    /// A pod terminates.
+    Terminating(String),
+    /// A pod is not ready.
+    NotReady(String),
+    /// A pod is being removed by its StatefulSet.
+    Leaving(String),
+    /// An instance does not follow the primary.
+    NotFollowing(String),
+    /// A member of the cohort has no pod.
+    GoneMember(String),
+    /// A pod has only just become ready.
+    JustReady(String),
+    /// Too few copies would remain without this pod.
+    Copies(String),
+    /// Too few copies would remain if a pool shrank.
+    Shrink {
+        /// Name of the pool.
+        pool: String,
+        /// Number of its instances.
+        existing: i32,
+        /// Number of wanted ones.
+        desired: i32,
+    },
+}
+
+impl Wait {
+    /// The reason of the condition.
+    pub fn reason(&self) -> Reason {
+        match self {
+            Self::Move(..) => Reason::SeparatingDatabases,
+            Self::Backup(_) => Reason::AwaitingBackup,
+            Self::Growth(_) => Reason::AwaitingVolumeGrowth,
+            Self::Foreign(reason, _) => *reason,
+            Self::NoPrimary { .. } | Self::NoAnswer(_) => Reason::AwaitingTopology,
+            Self::Copies(_) | Self::Shrink { .. } => Reason::AwaitingQuorum,
+            Self::Step(Action::LeaveCohort(_) | Action::Shrink { .. })
+            | Self::Leaving(_)
+            | Self::GoneMember(_) => Reason::ScalingDown,
+            _ => Reason::RollingOut,
+        }
+    }
+}
+
+impl fmt::Display for Wait {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const NO_PRIMARY: &str = "no primary is known to serve writes, so no pod can be replaced safely";
+        match self {
+            Self::Step(Action::End { pod, cause, .. }) => {
+                write!(
+                    f,
+                    "pod {pod} is being {}: {cause}",
+                    if cause.is_idle() { "deleted" } else { "evicted" }
+                )
+            }
+            Self::Step(step @ Action::LeaveCohort(pod)) => {
+                write!(f, "pod {pod} is being removed from the cohort: {}", step.why())
+            }
+            Self::Step(step) => f.write_str(&step.why()),
+            Self::Move(_, NewRoot::NoOrchestrator) => f.write_str(
+                "the instances move to the shard's own gateways as soon as one of its orchestrators is ready",
+            ),
+            Self::Move(pod, _) => write!(
+                f,
+                "pod {pod} is replaced together with all other instances, to move to the shard's own gateways"
+            ),
+            Self::Rewind(pod) => write!(f, "pod {pod} is being repaired"),
+            Self::Backup(pod) => write!(f, "pod {pod} takes a backup"),
+            Self::Growth(Growth { volume, size, wanted }) => {
+                write!(f, "volume {volume} has {size} of {wanted}")
+            }
+            Self::Password => f.write_str("a new pod would not get the password that PostgreSQL has"),
+            Self::Foreign(_, message) => f.write_str(message),
+            Self::NoPrimary { can_be_forced: false } => f.write_str(NO_PRIMARY),
+            Self::NoPrimary { can_be_forced: true } => write!(
+                f,
+                "{NO_PRIMARY}; to replace pods one at a time anyway, set spec.forceRolloutAt to the current time"
+            ),
+            Self::NoAnswer(what) => write!(f, "{what} does not answer"),
+            Self::NoStatefulSet(pool) => write!(f, "the StatefulSet of pool {pool} does not exist yet"),
+            Self::NoPod { pool, ordinal } => write!(f, "pod {ordinal} of pool {pool} does not exist"),
+            Self::Terminating(pod) => write!(f, "pod {pod} is being replaced"),
+            Self::NotReady(pod) => write!(f, "pod {pod} is not ready"),
+            Self::Leaving(pod) => write!(f, "pod {pod} is being removed"),
+            Self::NotFollowing(pod) => write!(f, "pod {pod} does not yet follow the primary"),
+            Self::GoneMember(pod) => write!(f, "pod {pod} no longer exists, but is still in the cohort"),
+            Self::JustReady(pod) => write!(f, "pod {pod} has only just become ready"),
+            Self::Copies(pod) => write!(
+                f,
+                "without pod {pod}, fewer instances would follow the primary than the durability policy needs; scale \
+                 up first"
+            ),
+            Self::Shrink { pool, existing, desired } => write!(
+                f,
+                "pool {pool} has {existing} instances and needs only {desired}, but the scale-down waits: too few \
+                 other instances follow the primary; repair those first"
+            ),
+        }
+    }
+}
+
+/// Reason why a requested backup does not start.
+#[derive(Clone, Debug, PartialEq, Eq, strum::Display)]
+pub enum BackupWait {
+    /// The cluster is paused.
+    #[strum(to_string = "the cluster is paused")]
+    Paused,
+    /// The shard is not initialized.
+    #[strum(to_string = "the database has no data yet")]
+    NoData,
+    /// The topology root or the backups belong to another cluster.
+    #[strum(to_string = "{message}")]
+    Foreign {
+        /// The reason of the condition.
+        reason: Reason,
+        /// The problem, and what to do.
+        message: String,
+    },
+    /// A pooler works on the backups.
+    #[strum(to_string = "a backup of the shard is being taken")]
+    Busy,
+    /// The result of an attempt is unknown.
+    #[strum(to_string = "pod {pod} was taking a backup and does not answer")]
+    Silent {
+        /// The pod of the attempt.
+        pod: String,
+    },
+    /// No pooler answers.
+    #[strum(to_string = "no pooler answers")]
+    NoPooler,
+    /// A pod is being disrupted.
+    #[strum(to_string = "a pod of the shard is being replaced")]
+    Step,
+    /// Changes to the pods come first.
+    #[strum(to_string = "pods of the shard must be replaced first")]
+    Rollout,
+    /// No primary serves writes.
+    #[strum(to_string = "no primary serves writes")]
+    NoPrimary,
+    /// No standby can take it.
+    #[strum(to_string = "no standby follows the primary")]
+    NoStandby,
+}
+
+impl BackupWait {
+    /// The reason of the condition.
+    pub fn reason(&self) -> Reason {
+        match self {
+            Self::Paused => Reason::Paused,
+            Self::NoData => Reason::Unavailable,
+            Self::Foreign { reason, .. } => *reason,
+            Self::Busy | Self::Silent { .. } => Reason::AwaitingBackup,
+            Self::NoPooler => Reason::TopologyUnknown,
+            Self::Step | Self::Rollout => Reason::AwaitingRollout,
+            Self::NoPrimary => Reason::NotServingWrites,
+            Self::NoStandby => Reason::NotReplicating,
+        }
+    }
+}

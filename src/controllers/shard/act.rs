@@ -1,0 +1,406 @@
+//! Carries out the decision about a shard. No other code evicts or deletes an instance, or changes a cohort.
+
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
+use kube::Resource;
+use kube::api::{Api, ApiResource, DeleteParams, Preconditions};
+use kube::core::Status;
+use kube::runtime::reflector::ObjectRef;
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::{MultiShard, Truth};
+use multigres_planner::Reason;
+use multigres_planner::shard::{Action, Activity, Cause, Decision, Departure, Outcome, ShardState};
+
+use super::backups::{self, BackupReport};
+use super::logins::{self, LoginReport};
+use super::memory::Remembered;
+use super::observe::Seen;
+use super::restore::{RestoreReport, while_paused};
+use super::superuser::{self, Review};
+use super::{failover, objects, status};
+use crate::controllers::child::{Pass, topology, volumes};
+use crate::controllers::context::Context;
+use crate::controllers::runtime::stores::Waker;
+use crate::events::EventReason;
+use crate::memory::PerObject;
+use crate::metrics::RepairKind;
+use crate::observe::ObjectKey;
+use crate::status::Trouble;
+use crate::topology::{Access, Id};
+use crate::{api_error, client};
+
+/// The results of a pass, for the status.
+pub struct Done {
+    pub restore: RestoreReport,
+    pub logins: LoginReport,
+    /// True if the shard ever had data.
+    pub initialized: Truth,
+    /// The backups, once it has data.
+    pub backups: Option<BackupReport>,
+}
+
+/// Applies the objects of a shard, takes the decided action, and sees to its roles and backups.
+pub async fn act(
+    shard: &MultiShard,
+    cx: &Context,
+    pass: &mut Pass<'_>,
+    seen: &mut Seen,
+    decision: &Decision,
+) -> Done {
+    // This comes first, because the action may end the primary.
+    failover::record_primary(cx, shard, &seen.state.roles).await;
+    // A repair is taken while the snapshot is fresh. A step of a rollout needs the objects of its spec.
+    let mut has_acted = false;
+    if let Some(action) = decision.action.as_ref().filter(|action| !action.is_planned()) {
+        has_acted = attempt(shard, cx, pass, seen, action).await;
+    }
+    let restore = if shard.spec.paused {
+        while_paused(shard)
+    } else {
+        objects::apply(shard, cx, pass, seen, decision).await
+    };
+    if let Some(action) = decision.action.as_ref().filter(|action| action.is_planned()) {
+        has_acted = attempt(shard, cx, pass, seen, action).await;
+    }
+    let (state, activity) = (&seen.state, if has_acted { Activity::Steps } else { decision.activity });
+    let actor = Actor { shard, cx, state };
+    for departure in &decision.departures {
+        if let Err(trouble) = actor.deregister(departure).await {
+            tracing::warn!(trouble.message, "a pooler was not removed from the topology");
+        }
+    }
+    let logins = logins::apply(shard, cx, &state.roles).await;
+    let initialized = if restore.trouble.is_some() {
+        Truth::False
+    } else {
+        status::initialized(shard, cx, state, pass.built)
+    };
+    let backups = match initialized {
+        Truth::True => Some(backups::keep_up(shard, cx, state, decision.backup_wait.clone(), activity).await),
+        Truth::False | Truth::Unknown => None,
+    };
+    Done { restore, logins, initialized, backups }
+}
+
+/// Takes an action, and tells the planner its outcome. Returns true if it was done. The status shows why a step of a
+/// rollout failed. A repair is only tried again.
+async fn attempt(
+    shard: &MultiShard,
+    cx: &Context,
+    pass: &mut Pass<'_>,
+    seen: &mut Seen,
+    action: &Action,
+) -> bool {
+    let actor = Actor { shard, cx, state: &seen.state };
+    let result =
+        if pass.has_failed() { Ok(Outcome::Failed) } else { actor.take(action, &mut seen.password).await };
+    let outcome = result.clone().unwrap_or(Outcome::Failed);
+    cx.shards.with(shard, |known| known.planner.note(action, outcome, cx.clock.moment()));
+    match (action, result) {
+        (_, Ok(_)) => {}
+        (_, Err(trouble)) if action.is_planned() => pass.result.troubles.push(trouble),
+        (Action::Recreate { pod, .. }, Err(trouble)) => {
+            let note = format!("Pod {pod} is lost and was not replaced: {}", trouble.message);
+            actor.warn(EventReason::InstanceNotReplaced, note).await;
+        }
+        (_, Err(trouble)) => tracing::warn!(trouble.message, "an instance is not repaired yet"),
+    }
+    outcome == Outcome::Done
+}
+
+struct Actor<'a> {
+    shard: &'a MultiShard,
+    cx: &'a Context,
+    state: &'a ShardState,
+}
+
+impl Actor<'_> {
+    async fn take(&self, action: &Action, password: &mut Review) -> Result<Outcome, Trouble> {
+        let Self { shard, cx, state } = self;
+        // The API server also answers with a conflict if a pod stays, so only an accepted call proves its end.
+        let mut has_ended = true;
+        match action {
+            Action::End { pod, uid, cause } => has_ended = self.end(pod, uid, cause).await?,
+            Action::Free(pod) => {
+                self.leave_cohort(pod).await?;
+                let note = format!(
+                    "Removed standby {pod} from the cohort, so that it can rejoin after an unfinished failover"
+                );
+                self.tell(pod, EventReason::StandbyFreed, note).await;
+            }
+            Action::Rewind(pod) => self.rewind(pod).await?,
+            Action::Recreate { pod, uid } => has_ended = self.recreate(pod, uid).await?,
+            Action::KeepVolume { pod, why } => {
+                let note = format!(
+                    "Pod {pod} cannot follow the primary, but its volume is not recreated, because {why}"
+                );
+                self.warn(EventReason::InstanceNotReplaced, note).await;
+            }
+            Action::ChangePassword => return Ok(superuser::apply_change(shard, cx, password).await),
+            Action::Move(pods) => {
+                for (pod, uid) in pods {
+                    if self.delete(pod, uid).await? {
+                        let note = format!("Deleted pod {pod}: {}", action.why());
+                        self.tell(pod, EventReason::PodDeleted, note).await;
+                    } else {
+                        has_ended = false;
+                    }
+                }
+            }
+            Action::LeaveCohort(pod) => {
+                self.leave_cohort(pod).await.map_err(|trouble| Trouble {
+                    message: format!("pod {pod} stays until it has left the cohort: {}", trouble.message),
+                    ..trouble
+                })?;
+                let note = format!("Removed pod {pod} from the cohort: {}", action.why());
+                self.tell(pod, EventReason::CohortMemberRemoved, note).await;
+            }
+            Action::Shrink { pool, replicas, .. } => {
+                self.shrink_leftover(pool, *replicas).await?;
+                let note = format!("Scaled pool {pool} down to {replicas}: {}", action.why());
+                tracing::info!(note, "took a step");
+                cx.events.normal(&shard.object_ref(&()), EventReason::ScaledDown, note).await;
+            }
+            Action::Backup(step) => backups::start(shard, cx, &state.roles, step).await,
+        }
+        Ok(if has_ended { Outcome::Done } else { Outcome::Failed })
+    }
+
+    /// Ends a pod. Its StatefulSet creates a new one on the same volume.
+    async fn end(&self, pod: &str, uid: &str, cause: &Cause) -> Result<bool, Trouble> {
+        let evicted = if cause.is_idle() { None } else { Some(self.evict(pod, uid).await) };
+        let is_overruled =
+            |trouble: &Trouble| cause.deposes() && trouble.reason == Reason::AwaitingDisruptionBudget;
+        let (has_ended, reason, verb) =
+            match evicted.filter(|evicted| !evicted.as_ref().is_err_and(is_overruled)) {
+                Some(evicted) => (evicted?, EventReason::PodEvicted, "Evicted"),
+                None => (self.delete(pod, uid).await?, EventReason::PodDeleted, "Deleted"),
+            };
+        if has_ended {
+            if cause.restarts() {
+                self.cx.metrics.repaired(RepairKind::Restarted);
+            }
+            let whose = if cause.deposes() { " of the primary" } else { "" };
+            self.tell(pod, reason, format!("{verb} pod {pod}{whose}: {cause}")).await;
+        }
+        Ok(has_ended)
+    }
+
+    /// Rewinds an instance in the background, because this compares all of its data.
+    async fn rewind(&self, pod: &str) -> Result<(), Trouble> {
+        let Self { shard, cx, state } = *self;
+        let (global, id) = self.pooler(pod).await?;
+        let Some(uid) =
+            state.living(pod).filter(|_| !cx.shards.rewinds.is_closed()).map(|pod| pod.uid.clone())
+        else {
+            return Ok(());
+        };
+        let rewinding =
+            Rewinding::begin(shard, pod, cx.shards.shards.clone(), cx.stores.shards.waker.clone());
+        let (topology, events, metrics, clock) =
+            (cx.topology.clone(), cx.events.clone(), cx.metrics.clone(), cx.clock);
+        let (spec, about, pod) = (shard.spec.clone(), shard.object_ref(&()), pod.to_owned());
+        tracing::info!(pod, "the instance does not follow the primary; rewinding it");
+        cx.shards.rewinds.spawn(async move {
+            let result = topology.rewind_pooler(&global, &spec, &id).await;
+            let is_supported = !result.as_ref().is_err_and(crate::topology::Error::is_unimplemented);
+            rewinding.shards.update(&rewinding.uid, |known| {
+                known.planner.note_rewind(&uid, is_supported, clock.moment());
+            });
+            drop(rewinding);
+            match result {
+                Ok(()) => {
+                    metrics.repaired(RepairKind::Rewound);
+                    let note = format!("Pod {pod} did not follow the primary and was rewound to it");
+                    events.of_pod(&about, &pod, EventReason::InstanceRewound, note).await;
+                }
+                Err(error) if is_supported => {
+                    let note =
+                        format!("Pod {pod} does not follow the primary and could not be rewound: {error}");
+                    events.warning(&about, EventReason::RewindFailed, note).await;
+                }
+                Err(_) => {}
+            }
+        });
+        Ok(())
+    }
+
+    /// Deletes the volume and the pod of an instance. It leaves the cohort first, so that nothing depends on its data.
+    /// If this process ends between two steps, the next one finds the instance still lost or already being restored.
+    async fn recreate(&self, pod: &str, uid: &str) -> Result<bool, Trouble> {
+        self.leave_cohort(pod).await?;
+        if let Some((key, claim)) = volumes::data_claim(self.shard, self.cx, pod) {
+            self.cx.applier.delete(&ApiResource::erase::<PersistentVolumeClaim>(&()), &key, &claim).await?;
+        }
+        let has_ended = self.delete(pod, uid).await?;
+        self.cx.metrics.repaired(RepairKind::Replaced);
+        tracing::warn!(pod, "recreating a lost instance");
+        let note = format!(
+            "Pod {pod} did not follow the primary after a rewind; its volume is recreated from the backup"
+        );
+        self.warn(EventReason::InstanceReplaced, note).await;
+        Ok(has_ended)
+    }
+
+    /// Scales down a removed pool. Other pools got their replicas with their manifests.
+    async fn shrink_leftover(&self, pool: &str, replicas: i32) -> Result<(), Trouble> {
+        let Some(pool) = self.state.pools.iter().find(|known| known.name == pool && known.leftover) else {
+            return Ok(());
+        };
+        let key = ObjectKey::new("StatefulSet", self.shard.namespace_str(), &pool.set);
+        let Some(set) = self.cx.objects.get(&key).filter(|set| replicas < set.workload.desired) else {
+            return Ok(());
+        };
+        Ok(self.cx.applier.scale(&key, &set, replicas).await?)
+    }
+
+    async fn deregister(&self, departure: &Departure) -> Result<(), Trouble> {
+        match departure {
+            Departure::Gone(pod) => {
+                let (global, id) = self.pooler(pod).await?;
+                let removed = self.cx.topology.remove_pooler(&global, &self.shard.spec, &id).await;
+                removed.map_err(|error| topology::trouble(&error))?;
+                let note = format!("The pooler of pod {pod} was removed from the topology");
+                self.tell(pod, EventReason::PoolerRemoved, note).await;
+            }
+            Departure::Ended(pod) => {
+                self.leave_cohort(pod).await?;
+                let note =
+                    format!("Removed pod {pod} from the cohort: it terminates and is not wanted any more");
+                self.tell(pod, EventReason::CohortMemberRemoved, note).await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the pooler of a pod from the cohort, so that the primary no longer counts its copies.
+    async fn leave_cohort(&self, pod: &str) -> Result<(), Trouble> {
+        let (global, id) = self.pooler(pod).await?;
+        let removed = self.cx.topology.remove_from_cohort(&global, &self.shard.spec, &id).await;
+        removed.map_err(|error| topology::trouble(&error))
+    }
+
+    /// Access to the topology, and the id of the pooler of a pod.
+    async fn pooler(&self, pod: &str) -> Result<(Access, Id), Trouble> {
+        Ok((topology::of_shard(self.shard, self.cx).await?, backups::pooler(&self.state.roles, pod)))
+    }
+
+    /// Evicts the pod with this uid, if its disruption budget allows. Returns true if it terminates because of this call.
+    async fn evict(&self, pod: &str, uid: &str) -> Result<bool, Trouble> {
+        terminates(pod, client::evict(&self.pods(), pod, uid).await)
+    }
+
+    /// Deletes the pod with this uid. Returns true if it terminates because of this call.
+    async fn delete(&self, pod: &str, uid: &str) -> Result<bool, Trouble> {
+        let preconditions = Preconditions { uid: Some(uid.to_owned()), resource_version: None };
+        let only = DeleteParams { preconditions: Some(preconditions), ..DeleteParams::default() };
+        terminates(pod, self.pods().delete(pod, &only).await.map(drop))
+    }
+
+    fn pods(&self) -> Api<Pod> {
+        Api::namespaced(self.cx.client.clone(), self.shard.namespace_str())
+    }
+
+    async fn tell(&self, pod: &str, reason: EventReason, note: String) {
+        tracing::info!(note, "took a step");
+        self.cx.events.of_pod(&self.shard.object_ref(&()), pod, reason, note).await;
+    }
+
+    async fn warn(&self, reason: EventReason, note: String) {
+        self.cx.events.warning(&self.shard.object_ref(&()), reason, note).await;
+    }
+}
+
+/// Marks a pod as being rewound until it is dropped, also after a panic.
+struct Rewinding {
+    shards: PerObject<Remembered>,
+    uid: String,
+    waker: Waker<MultiShard>,
+    shard: ObjectRef<MultiShard>,
+}
+
+impl Rewinding {
+    fn begin(shard: &MultiShard, pod: &str, shards: PerObject<Remembered>, waker: Waker<MultiShard>) -> Self {
+        shards.update(shard.uid_str(), |known| known.rewinding = Some(pod.to_owned()));
+        Self { shards, uid: shard.uid_str().to_owned(), waker, shard: ObjectRef::from_obj(shard) }
+    }
+}
+
+impl Drop for Rewinding {
+    fn drop(&mut self) {
+        self.shards.update(&self.uid, |known| known.rewinding = None);
+        self.waker.wake(self.shard.clone());
+    }
+}
+
+/// True if a pod terminates because of a call.
+fn terminates(pod: &str, result: kube::Result<()>) -> Result<bool, Trouble> {
+    match result {
+        Ok(()) => Ok(true),
+        // The pod is already gone or replaced. The caches will show it.
+        Err(kube::Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(false),
+        Err(kube::Error::Api(status)) if is_refused_by_budget(&status) => {
+            let message = format!("pod {pod} cannot be evicted yet: {}", status.message);
+            Err(Trouble::passing(Reason::AwaitingDisruptionBudget, message))
+        }
+        Err(error) => Err(Trouble::passing(
+            Reason::ApiServerUnreachable,
+            format!("pod {pod}: {}", api_error::message(&error)),
+        )),
+    }
+}
+
+/// True if a disruption budget refuses an eviction for now, or if the pod has several budgets. Kubernetes evicts no
+/// pod that has several, and reports this as an internal error.
+fn is_refused_by_budget(status: &Status) -> bool {
+    status.code == 429 || (status.code == 500 && status.message.contains("more than one PodDisruptionBudget"))
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use crate::memory::Memories;
+
+    #[test]
+    fn no_other_controller_disrupts_instances() {
+        crate::sources::each(|name, text| {
+            if name.starts_with("src/controllers") && name != "src/controllers/shard/act.rs" {
+                for call in ["evict(", "remove_from_cohort(", "remove_pooler(", "rewind_pooler(", ".scale("] {
+                    assert!(!text.contains(call), "{name} calls {call}");
+                }
+            }
+        });
+    }
+
+    #[tokio::test]
+    async fn a_panic_ends_a_rewind() {
+        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
+        let shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
+        let shards = PerObject::new(&Memories::default(), "shards");
+        let rewinding =
+            Rewinding::begin(&shard, "a-0", shards.clone(), Waker::for_tests(&CancellationToken::new()).0);
+        let rewound = || shards.update(shard.uid_str(), |known| known.rewinding.clone());
+        assert_eq!(rewound().as_deref(), Some("a-0"));
+        let task = tokio::spawn(async move {
+            let _rewinding = rewinding;
+            panic!("whatever it may be");
+        });
+        assert!(task.await.unwrap_err().is_panic());
+        assert_eq!(rewound(), None);
+    }
+
+    #[test]
+    fn a_second_disruption_budget_refuses_evictions() {
+        let several = "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.";
+        for (code, message, expected) in [
+            (429, "Cannot evict pod as it would violate the pod's disruption budget.", true),
+            (500, several, true),
+            (500, "etcdserver: leader changed", false),
+            (503, "", false),
+        ] {
+            let status = Status { code, message: message.to_owned(), ..Status::default() };
+            assert_eq!(is_refused_by_budget(&status), expected, "{code} {message}");
+        }
+    }
+}

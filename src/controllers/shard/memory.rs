@@ -1,0 +1,72 @@
+//! The state of the controller of shards.
+
+use std::sync::Arc;
+
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::{DrillStatus, MultiShard};
+use multigres_planner::Moment;
+use multigres_planner::shard::ShardMemory;
+use tokio_util::task::TaskTracker;
+
+use super::backups::memory::Backups;
+use super::failover::memory::Failovers;
+use super::logins::CheckedLogins;
+use super::readiness::ReadySince;
+use super::superuser::memory::KnownPassword;
+use crate::controllers::runtime::reported::Reported;
+use crate::controllers::runtime::stores::Waker;
+use crate::memory::{Memories, PerObject};
+use crate::metrics::{Metrics, ShardFacts};
+
+/// The state of the controller of shards.
+pub struct Memory {
+    /// Facts about the shards, for metrics.
+    pub facts: PerObject<ShardFacts>,
+    /// Running rewinds of instances. Closed when the operator stops, so that no new one starts.
+    pub rewinds: TaskTracker,
+    pub(super) shards: PerObject<Remembered>,
+    pub(super) backups: Arc<Backups>,
+    pub(super) failovers: Failovers,
+    pub(super) readiness: ReadySince,
+}
+
+/// The state about one shard. The cached status cannot replace it, because it may be older than the last write.
+#[derive(Default)]
+pub(super) struct Remembered {
+    pub planner: ShardMemory,
+    /// The pod that is being rewound.
+    pub rewinding: Option<String>,
+    /// True if the shard had data at some time.
+    pub had_data: bool,
+    pub password: KnownPassword,
+    pub logins: Option<CheckedLogins>,
+    /// Moment at which the certificate of pgBackRest was last valid.
+    pub certificate_checked: Option<Moment>,
+    /// Reason of the condition `BackedUp`.
+    pub backed_up: Reported,
+    /// The last finished drill.
+    pub drill: Option<DrillStatus>,
+    /// Reason why the API server refuses the objects of a drill that is due.
+    pub drill_refusal: Option<String>,
+    /// True once a successful restore was announced.
+    pub is_restore_announced: bool,
+}
+
+impl Memory {
+    /// Creates an empty memory. The waker triggers the reconciliation of a shard after work in the background.
+    pub fn new(memories: &Memories, waker: Waker<MultiShard>, metrics: &Metrics) -> Self {
+        Self {
+            facts: PerObject::new(memories, "shard facts"),
+            rewinds: TaskTracker::new(),
+            shards: PerObject::new(memories, "shards"),
+            backups: Arc::new(Backups::new(memories, waker.clone(), metrics.backups())),
+            failovers: Failovers::new(memories, waker),
+            readiness: ReadySince::new(memories),
+        }
+    }
+
+    /// Reads or changes the state about a shard.
+    pub(super) fn with<T>(&self, shard: &MultiShard, change: impl FnOnce(&mut Remembered) -> T) -> T {
+        self.shards.update(shard.uid_str(), change)
+    }
+}

@@ -1,0 +1,85 @@
+//! Applies the objects of a shard, as far as its decision and its state allow.
+
+use multigres_crds::kind::StoredObject;
+use multigres_crds::labels;
+use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::shard::{Decision, Pool, ShardState};
+
+use super::observe::Seen;
+use super::restore::RestoreReport;
+use super::{backup_tls, backups, drill, logins, restore, shard_map, superuser};
+use crate::apply::OwnerReference;
+use crate::build::{bucket_mark, disruption_budget};
+use crate::controllers::child::objects::apply as apply_all;
+use crate::controllers::child::wanted::Wanted;
+use crate::controllers::child::{Pass, tenant};
+use crate::controllers::context::Context;
+use crate::observe::ObjectKey;
+
+/// Applies the Secrets that pods need, the workloads, and the Jobs of restores and drills.
+pub async fn apply(
+    shard: &MultiShard,
+    cx: &Context,
+    pass: &mut Pass<'_>,
+    seen: &Seen,
+    decision: &Decision,
+) -> RestoreReport {
+    let (owner, troubles, wanted) = (OwnerReference::to(shard), &mut pass.result.troubles, &mut pass.wanted);
+    let may_start =
+        superuser::ensure(shard, cx, &seen.password, decision.password_wait.as_ref(), troubles).await;
+    troubles.extend(backup_tls::ensure(shard, cx, &owner).await);
+    troubles.extend(logins::ensure_monitor(shard, cx, &owner).await);
+    keep_instances(shard, cx, &seen.state, decision, wanted);
+    let restore = restore::plan(shard, cx, wanted).await;
+    let drill = drill::plan(shard, cx, wanted).await;
+    shard_map::pass_on(shard, cx, wanted).await;
+    // Fake nodes run no script.
+    if !cx.topology.is_absent()
+        && let Ok(tenant) = tenant::of(cx, shard).await
+    {
+        bucket_mark::add_script(shard, &tenant.owner_of_backups(), &mut wanted.manifests);
+    }
+    if backups::foreign_prefix(shard, cx).is_some() {
+        wanted.hold_new_pods(|key| cx.objects.get(key));
+    }
+    if !may_start {
+        // A volume without a password would look as if the password of its data was lost.
+        wanted.hold(&["StatefulSet", "PersistentVolumeClaim"]);
+    }
+    pass.apply(shard, cx).await;
+    // A drill that cannot start must not block anything else.
+    drill::note_attempt(shard, cx, &apply_all(shard, cx, &drill).await.troubles).await;
+    restore
+}
+
+/// Keeps the instances that may not be removed yet, with their objects and the disruption budget that protects them.
+fn keep_instances(
+    shard: &MultiShard,
+    cx: &Context,
+    state: &ShardState,
+    decision: &Decision,
+    wanted: &mut Wanted,
+) {
+    let service = |pod: String| ObjectKey::new("Service", shard.namespace_str(), &pod);
+    wanted.kept.extend(state.pod_names().into_iter().map(service));
+    let is_populated = |pool: &&Pool| state.existing(pool) > 0 || state.pods_of(pool).next().is_some();
+    for pool in state.pools.iter().filter(|pool| pool.leftover).filter(is_populated) {
+        let objects = cx.objects.controlled_by(shard.uid_str()).into_iter();
+        wanted.kept.extend(
+            objects.filter(|(_, object)| object.has_label(labels::POOL, &pool.name)).map(|(key, _)| key),
+        );
+    }
+    if !state.has_work() {
+        return;
+    }
+    for manifest in &mut wanted.manifests {
+        let is_set_of = |pool: &&Pool| manifest.resource.kind == "StatefulSet" && manifest.name == pool.set;
+        if let Some(replicas) =
+            state.pools.iter().find(is_set_of).and_then(|pool| decision.replicas.get(&pool.name))
+        {
+            manifest.set_replicas(*replicas);
+        } else if manifest.resource.kind == "PodDisruptionBudget" {
+            *manifest = disruption_budget(shard, state.expected());
+        }
+    }
+}

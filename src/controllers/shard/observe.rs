@@ -1,0 +1,104 @@
+//! Takes the snapshot of a shard. Nothing here writes to Kubernetes, to the topology or to PostgreSQL.
+
+mod instances;
+
+use multigres_crds::kind::StoredObject;
+use multigres_crds::labels;
+use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::shard::{Backups, NewRoot, ShardState};
+
+use self::instances::Instances;
+pub use self::instances::pods;
+use super::backups;
+use super::superuser::{self, Review};
+use crate::build::Manifest;
+use crate::controllers::child::{topology, volumes};
+use crate::controllers::context::Context;
+use crate::observe::ObjectKey;
+use crate::topology::Roles;
+
+/// Everything that was observed about a shard.
+pub struct Seen {
+    /// The input of the planner.
+    pub state: ShardState,
+    /// The state of the superuser's password.
+    pub password: Review,
+    /// Containers whose image was changed by the platform when they were created.
+    pub rewritten: Vec<String>,
+}
+
+/// Observes a shard. The slow questions come first, so that the roles and the pods are the newest facts.
+pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> Seen {
+    let password = superuser::review(shard, cx).await;
+    // Read before the roles, which then show the result of a rewind that has just ended.
+    let (needs_backup, rewinding) = cx
+        .shards
+        .with(shard, |known| (known.planner.needs_backup(cx.clock.moment()), known.rewinding.clone()));
+    let restorable = if needs_backup { Some(restorable(shard, cx).await) } else { None };
+    let roles = roles(shard, cx).await;
+    let Instances { pools, pods, is_stale, rewritten } = Instances::of(shard, cx, manifests);
+    let state = ShardState {
+        now: cx.clock.moment(),
+        time: cx.clock.now().0,
+        is_paused: shard.spec.paused,
+        durability: shard.spec.durability_policy,
+        may_recreate: shard.spec.replace_lost_instances,
+        forced_at: shard.spec.force_rollout_at.as_ref().map(|time| time.0),
+        new_root: if pods.iter().any(|pod| pod.is_left_behind) {
+            new_root(shard, cx)
+        } else {
+            NewRoot::Ready
+        },
+        pools,
+        pods,
+        is_stale,
+        roles,
+        password: password.state(),
+        growth: volumes::growing(shard, cx),
+        rewinding,
+        foreign: backups::stranger(shard, cx).map(|trouble| (trouble.reason, trouble.message)),
+        backups: Backups { restorable, ..backups::observe(shard, cx) },
+    };
+    Seen { state, password, rewritten }
+}
+
+async fn roles(shard: &MultiShard, cx: &Context) -> Roles {
+    let roles = match topology::of_shard(shard, cx).await {
+        Ok(global) => cx.topology.roles(&global, &shard.spec).await,
+        Err(trouble) => return Roles { unseen: vec![trouble.message], ..Roles::default() },
+    };
+    if !roles.unseen.is_empty() {
+        topology::forget_credentials(cx, shard);
+    }
+    roles
+}
+
+/// Fails with the reason if no backup exists from which a volume could be restored.
+async fn restorable(shard: &MultiShard, cx: &Context) -> Result<(), String> {
+    let unlisted = |why: String| format!("the backups of its shard cannot be listed: {why}");
+    let global = topology::of_shard(shard, cx).await.map_err(|trouble| unlisted(trouble.message))?;
+    let backups =
+        cx.topology.backups(&global, &shard.spec).await.map_err(|error| unlisted(error.to_string()))?;
+    if backups.iter().any(|backup| backup.complete) {
+        return Ok(());
+    }
+    Err("no backup of its shard is complete".to_owned())
+}
+
+fn new_root(shard: &MultiShard, cx: &Context) -> NewRoot {
+    let orchestrator = cx.stores.orch.find(|orch| {
+        orch.namespace_str() == shard.namespace_str()
+            && orch.spec.cluster == shard.spec.cluster
+            && orch.spec.global_topology.root_path == shard.spec.global_topology.root_path
+            && orch.status.as_ref().is_some_and(|status| status.ready_replicas > 0)
+    });
+    let has_new_templates = shard.spec.pools.iter().all(|pool| {
+        let key = ObjectKey::new("StatefulSet", shard.namespace_str(), &shard.spec.names().pool(&pool.name));
+        cx.observed(&key).is_some_and(|set| set.workload.current && set.has_label(labels::UNIT, "true"))
+    });
+    match orchestrator {
+        None => NewRoot::NoOrchestrator,
+        Some(_) if has_new_templates => NewRoot::Ready,
+        Some(_) => NewRoot::OldTemplates,
+    }
+}

@@ -1,0 +1,155 @@
+//! Collects the pools and pods of a shard from the caches and its manifests.
+
+use multigres_crds::kind::StoredObject;
+use multigres_crds::labels::{self, Labels};
+use multigres_crds::names;
+use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::shard::{Outdated, Pod, Pool};
+
+use crate::build::Manifest;
+use crate::controllers::context::Context;
+use crate::observe::{Instance, ObjectKey, Observed};
+
+/// The pools and pods of a shard.
+#[derive(Default)]
+pub struct Instances {
+    pub pools: Vec<Pool>,
+    pub pods: Vec<Pod>,
+    /// True if the status of a StatefulSet does not describe its current template.
+    pub is_stale: bool,
+    /// Containers that have had another image since they were created, because the platform rewrites it.
+    pub rewritten: Vec<String>,
+}
+
+impl Instances {
+    /// Collects the pools and pods of a shard.
+    pub fn of(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> Self {
+        let (names, mut instances) = (shard.spec.names(), Self::default());
+        let key = |pool: &str| ObjectKey::new("StatefulSet", shard.namespace_str(), &names.pool(pool));
+        for pool in &shard.spec.pools {
+            let found = cx.observed(&key(&pool.name)).filter(|found| !found.deleting);
+            instances.is_stale |= found.as_ref().is_some_and(|found| !found.workload.current);
+            instances.add_pool(
+                &names,
+                &pool.name,
+                Some(pool.replicas),
+                found.map(|found| found.workload.desired),
+            );
+        }
+        for (key, set) in cx.objects.controlled_by(shard.uid_str()) {
+            if let Some(pool) =
+                set.labels.get(labels::POOL).filter(|_| key.kind == "StatefulSet" && !set.deleting)
+            {
+                instances.add_pool(&names, pool, None, Some(set.workload.desired));
+            }
+        }
+        for (name, observed) in pods(shard, cx) {
+            let Some((mut pod, instance)) = instance(&names, &name.name, &observed) else { continue };
+            // If the StatefulSet of a pool is gone, its pods may still exist.
+            instances.add_pool(&names, &pod.pool, None, None);
+            let key = key(&pod.pool);
+            let set = cx.objects.get(&key).filter(|set| !instances.is_stale && set.workload.current);
+            let manifest = manifests.iter().find(|manifest| manifest.key() == key);
+            let revision = set.and_then(|set| set.revision);
+            // Containers that others have added are ignored.
+            let others: Vec<(&str, &String)> = manifest
+                .into_iter()
+                .flat_map(Manifest::containers)
+                .filter_map(|(name, image)| {
+                    Some((name, instance.images.get(name).filter(|runs| *runs != image)?))
+                })
+                .collect();
+            if revision.is_some() && observed.revision != revision {
+                pod.outdated = Some(Outdated::Template);
+            } else if let Some((name, _)) = others.iter().find(|(name, _)| instance.edited.contains(*name)) {
+                pod.outdated = Some(Outdated::Image((*name).to_owned()));
+            } else if revision.is_some() {
+                let describe = |(name, image)| format!("{name} of pod {} runs {image}", pod.name);
+                instances.rewritten.extend(others.into_iter().map(describe));
+            }
+            instances.pods.push(Pod {
+                ready_for: cx.shards.readiness.ready_for(&pod.uid, cx.clock.moment()),
+                is_overdue: instance.placement.is_overdue(cx.clock.now().0),
+                is_left_behind: shard.spec.unit && !observed.has_label(labels::UNIT, "true"),
+                ..pod
+            });
+        }
+        instances
+    }
+
+    /// Adds a pool, unless it is already known. `desired` is None if the spec does not contain it.
+    fn add_pool(&mut self, names: &names::Shard<'_>, name: &str, desired: Option<i32>, current: Option<i32>) {
+        if self.pools.iter().all(|pool| pool.name != name) {
+            let (set, leftover) = (names.pool(name), desired.is_none());
+            self.pools.push(Pool {
+                name: name.to_owned(),
+                set,
+                desired: desired.unwrap_or(0),
+                current,
+                leftover,
+            });
+        }
+    }
+}
+
+/// The pods with the labels of a shard.
+pub fn pods(shard: &MultiShard, cx: &Context) -> Vec<(ObjectKey, Observed)> {
+    let labels = Labels::of_shard(&shard.spec.names()).selector();
+    cx.objects.labeled(shard.namespace_str(), "Pod", &labels)
+}
+
+/// Reads a pod. Returns None if it is not an instance of the shard. The labels are not enough to decide this, because
+/// `kubectl debug --copy-to --keep-labels` copies them. An instance is controlled by the StatefulSet of its pool, or
+/// was created by it and orphaned (`--cascade=orphan`).
+fn instance<'o>(names: &names::Shard<'_>, name: &str, observed: &'o Observed) -> Option<(Pod, &'o Instance)> {
+    let instance = observed.instance.as_deref()?;
+    let label = |label: &str| observed.labels.get(label).map(ToString::to_string);
+    let (set, ordinal) = name.rsplit_once('-')?;
+    let is_made_by_set = match &observed.owner {
+        Some(owner) => owner.kind == "StatefulSet" && owner.name == set,
+        None => instance.has_own_name_label,
+    };
+    let pod = Pod {
+        name: name.to_owned(),
+        uid: observed.uid.clone(),
+        pool: label(labels::POOL).filter(|pool| names.pool(pool) == set)?,
+        ordinal: ordinal.parse().ok()?,
+        cell: label(labels::CELL).unwrap_or_default(),
+        ready: instance.ready,
+        running: instance.running,
+        serving: instance.serving,
+        terminating: observed.deleting,
+        ..Pod::default()
+    };
+    is_made_by_set.then_some((pod, instance))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_pods_of_the_stateful_sets_are_instances() {
+        let names = names::Shard { cluster: "c", database: "d", table_group: "default", shard: "0-inf" };
+        let set = names.pool("p");
+        for (what, suffix, owner, labeled_as, expected) in [
+            ("controlled", "10", Some("StatefulSet"), "10", Some(10)),
+            ("orphaned", "1", None, "1", Some(1)),
+            ("copied by a person", "8", None, "0", None),
+            ("copied by another controller", "9", Some("ReplicaSet"), "9", None),
+            ("without an ordinal", "debug", Some("StatefulSet"), "debug", None),
+            ("of another StatefulSet", "x-0", Some("StatefulSet"), "x-0", None),
+        ] {
+            let name = format!("{set}-{suffix}");
+            let owner =
+                owner.map(|kind| json!({ "kind": kind, "controller": true, "uid": "s", "name": set }));
+            let labels = json!({ labels::POOL: "p", "statefulset.kubernetes.io/pod-name": format!("{set}-{labeled_as}") });
+            let metadata =
+                json!({ "name": name, "labels": labels, "ownerReferences": Vec::from_iter(owner) });
+            let observed = Observed::project(&json!({ "kind": "Pod", "metadata": metadata }));
+            assert_eq!(instance(&names, &name, &observed).map(|(pod, _)| pod.ordinal), expected, "{what}");
+        }
+    }
+}

@@ -1,0 +1,201 @@
+//! Computes the status of a shard from its pass.
+
+mod failed_check;
+mod stuck_pod;
+
+use std::collections::BTreeSet;
+
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::*;
+use multigres_planner::Reason;
+use multigres_planner::shard::{Decision, ShardState, Wait};
+
+use self::failed_check::failed_check;
+use self::stuck_pod::stuck_pod;
+use super::act::Done;
+use super::backups;
+use super::observe::Seen;
+use crate::build::Manifest;
+use crate::controllers::child::{Report, StatusParts, startup_secrets, volumes};
+use crate::controllers::context::Context;
+use crate::controllers::runtime::intervals::{POLL_INTERVAL, fast_poll};
+use crate::status::{ConditionState, Requirement, Survey, Trouble};
+use crate::topology::Roles;
+
+/// Facts for the status of a shard. Where one is None, the status keeps its value.
+#[derive(Default)]
+pub struct Findings {
+    roles: Roles,
+    /// True if the shard ever had data.
+    initialized: Truth,
+    backup: Option<BackupStatus>,
+    /// Roles for applications and for the PostgreSQL exporter that can log in.
+    logins: Option<Vec<String>>,
+    /// Version of the password Secret that pods are to be started with.
+    password_version: Option<String>,
+    bucket_credentials: Option<ReadSecret>,
+}
+
+/// Summarizes a pass.
+pub async fn report(
+    shard: &MultiShard,
+    cx: &Context,
+    Seen { state, rewritten: containers, .. }: Seen,
+    decision: Decision,
+    Done { restore, logins, initialized, backups }: Done,
+) -> (Findings, Report) {
+    let (roles, expected) = (&state.roles, state.pod_names());
+    let ready = state.pods.iter().filter(|pod| pod.ready).count();
+    cx.shards.facts.update(shard.uid_str(), |facts| {
+        facts.observe(roles.joined(), roles.serving_writes, ready >= expected.len());
+    });
+    let shown = decision.proven_roles.as_ref().unwrap_or(roles);
+    let (serving, following) = (serving(shown), following(shown, &expected));
+    // Without a topology client, there is nothing to poll.
+    let polls = roles.has_poolers() || restore.trouble.is_some();
+    let troubles = [
+        locked_out(&shard.spec, roles, &expected),
+        failed_check(shard, cx, roles),
+        backups::foreign_prefix(shard, cx),
+        restore.trouble,
+    ];
+    let troubles: Vec<Trouble> = troubles.into_iter().flatten().chain(logins.troubles).collect();
+    // No watch reports that the shard gets a primary, or that a standby follows it.
+    let is_changing = match (serving.met, following.met) {
+        (Truth::True, Truth::True) => false,
+        (Truth::True, _) => ready == expected.len(),
+        (Truth::Unknown, _) if roles.unseen.is_empty() => true,
+        _ => i32::try_from(ready).is_ok_and(|ready| ready >= DurabilityPolicy::COPIES),
+    };
+    let is_busy = (decision.rollout_wait.is_some() && !state.is_paused)
+        || decision.proven_roles.is_some()
+        || (is_changing && troubles.is_empty());
+    let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
+    let report = Report {
+        troubles,
+        requirements: vec![serving, following],
+        awaits: awaits(shard, cx, &state, decision.rollout_wait),
+        conditions: [rewritten(&containers).filter(|_| !state.is_paused), restore.condition, backed_up]
+            .into_iter()
+            .flatten()
+            .collect(),
+        next_poll: polls.then(|| if is_busy { fast_poll(decision.without_primary) } else { POLL_INTERVAL }),
+    };
+    let findings = Findings {
+        roles: decision.proven_roles.unwrap_or(state.roles),
+        initialized,
+        backup,
+        logins: logins.roles,
+        password_version: cx.shards.with(shard, |known| known.password.version.clone()),
+        bucket_credentials: startup_secrets::bucket_credentials(shard, cx).await,
+    };
+    (findings, report)
+}
+
+/// Reason and message of the pending work on pods or volumes.
+fn awaits(
+    shard: &MultiShard,
+    cx: &Context,
+    state: &ShardState,
+    rollout: Option<Wait>,
+) -> Option<(Reason, String)> {
+    let stuck = if matches!(rollout, Some(Wait::Move(..))) { None } else { stuck_pod(shard, cx) };
+    let wait = rollout.or_else(|| state.growth.clone().map(Wait::Growth));
+    stuck.or_else(|| wait.map(|wait| (wait.reason(), wait.to_string())))
+}
+
+/// True if the shard ever had data, whatever is observed later. False only if no instance has ever run and no volume
+/// can have data of an earlier shard.
+pub fn initialized(shard: &MultiShard, cx: &Context, state: &ShardState, manifests: &[Manifest]) -> Truth {
+    let recorded = shard.status.as_ref().map(|status| status.initialized).unwrap_or_default();
+    let had_data = cx.shards.with(shard, |known| {
+        known.had_data |= [recorded, state.roles.initialized].contains(&Truth::True);
+        known.had_data
+    });
+    if had_data {
+        return Truth::True;
+    }
+    let nothing_runs = state.roles.initialized == Truth::False && !state.pods.iter().any(|pod| pod.ready);
+    if nothing_runs && volumes::are_new(shard, cx, manifests) { Truth::False } else { Truth::Unknown }
+}
+
+/// The status of a shard.
+pub fn status(
+    shard: &MultiShard,
+    survey: &Survey,
+    findings: Findings,
+    parts: StatusParts,
+) -> MultiShardStatus {
+    let name = shard.spec.names();
+    let pool = |pool: &ShardPool| {
+        let workload = survey.workload(&name.pool(&pool.name));
+        let ready_instances = workload.ready.min(pool.replicas);
+        (pool.name.clone(), PoolStatus { desired_instances: pool.replicas, ready_instances })
+    };
+    let before = shard.status.clone().unwrap_or_default();
+    MultiShardStatus {
+        observed_generation: parts.observed_generation,
+        conditions: parts.conditions,
+        desired_instances: survey.desired(),
+        ready_instances: survey.ready(),
+        serving_writes: findings.roles.serving_writes,
+        initialized: findings.initialized,
+        primary: findings.roles.primary.clone(),
+        primary_cell: findings.roles.primary_cell().map(str::to_owned),
+        pools: shard.spec.pools.iter().map(pool).collect(),
+        backup: findings.backup.or(before.backup),
+        roles: findings.logins.unwrap_or(before.roles),
+        password_version: findings.password_version.or(before.password_version),
+        bucket_credentials: findings.bucket_credentials.or(before.bucket_credentials),
+        internal_certificate: parts.internal_certificate,
+        rollout: survey.rollout(parts.waiting_for),
+    }
+}
+
+/// Met if every other instance follows the primary. Otherwise, copies would be missing if the primary fails.
+fn following(roles: &Roles, expected: &BTreeSet<String>) -> Requirement {
+    let behind = expected.iter().find(|pod| !roles.has_joined(pod)).filter(|_| roles.primary.is_some());
+    let message = behind.map(|pod| format!("Pod {pod} does not follow the primary.")).unwrap_or_default();
+    Requirement { met: behind.is_none().into(), reason: Reason::NotReplicating, message }
+}
+
+/// Reports instances whose PostgreSQL refuses the password. Without a primary, the operator cannot change it, and
+/// only a person can decide which one is right.
+fn locked_out(spec: &MultiShardSpec, roles: &Roles, expected: &BTreeSet<String>) -> Option<Trouble> {
+    let is_locked_out = |pod: &&String| roles.members.get(*pod).is_some_and(|member| member.locked_out);
+    let pods: Vec<&str> = expected.iter().filter(is_locked_out).map(String::as_str).collect();
+    if pods.is_empty() {
+        return None;
+    }
+    let secret = &spec.password.secret_key_ref;
+    let message = format!(
+        "PostgreSQL refuses the password that these pods were started with: {}. Write the password that the data was \
+         initialized with to key {} of Secret {}, and delete the pods.",
+        pods.join(", "),
+        secret.key,
+        secret.name
+    );
+    Some(Trouble::lasting(Reason::PasswordMismatch, message))
+}
+
+/// Reports images that the platform rewrites. Replacing the pods would change nothing.
+fn rewritten(containers: &[String]) -> Option<ConditionState> {
+    let first = containers.first()?;
+    let message = match containers.len() - 1 {
+        0 => format!("Container {first} instead of the image in the spec."),
+        more => format!("Container {first} instead of the image in the spec, and so do {more} more."),
+    };
+    Some(ConditionState::new("ImageRewritten", true, Reason::ImageRewritten, message))
+}
+
+/// Met if the shard accepts writes, according to its poolers.
+fn serving(roles: &Roles) -> Requirement {
+    let (reason, message) = match roles.serving_writes {
+        Truth::Unknown if roles.unseen.is_empty() => {
+            (Reason::TopologyUnknown, "No primary was found whose writes a standby acknowledges.".to_owned())
+        }
+        Truth::Unknown => (Reason::TopologyUnknown, format!("No answer from {}.", roles.unseen.join(", "))),
+        _ => (Reason::NotServingWrites, "No primary serves writes.".to_owned()),
+    };
+    Requirement { met: roles.serving_writes, reason, message }
+}
