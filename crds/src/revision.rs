@@ -5,15 +5,63 @@ pub const FIRST: i32 = 1;
 /// Newest revision, which new clusters get.
 pub const NEWEST: i32 = REVISION_5;
 
-/// From this revision on, hanging processes are restarted, replicas that are about to follow are not interrupted, and a
-/// member of etcd that lost its volume is replaced.
+/// The revisions after the first. [`Feature::since`] says what each adds.
 pub const REVISION_2: i32 = 2;
-/// From this revision on, standbys can take backups, `pgctld` accepts connections only from its own pod, a change to the
-/// configuration that PostgreSQL reads at startup replaces the pods, and PostgreSQL always starts with the limits that
-/// its data needs.
+/// See [`REVISION_2`].
 pub const REVISION_3: i32 = 3;
-/// From this revision on, gateways have a port for reads, an orchestrator leaves others the time for an election, a
-/// standby gets a changed password without a restart, and the PostgreSQL exporter is not a superuser.
+/// See [`REVISION_2`].
 pub const REVISION_4: i32 = 4;
-/// From this revision on, the instances of a new shard start only if its bucket can be used.
+/// See [`REVISION_2`].
 pub const REVISION_5: i32 = 5;
+
+/// A property of the pod templates that older revisions lack.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Feature {
+    /// Hanging processes are restarted.
+    HangProbes,
+    /// The shared memory of PostgreSQL has a limit.
+    SharedMemoryLimit,
+    /// Orchestrators do not interrupt a replica that is about to follow, and notice a primary that hangs.
+    OrchestratorTimeouts,
+    /// A member of etcd that lost its volume is replaced.
+    EtcdMemberReplacement,
+    /// Standbys can take backups.
+    StandbyBackups,
+    /// Only the operator removes backups.
+    Retention,
+    /// `pgctld` accepts connections only from its own pod.
+    LocalPgctld,
+    /// PostgreSQL always reads the operator's parameters, and starts with the limits that its data needs.
+    ParameterFile,
+    /// Gateways have a port for reads.
+    ReadPort,
+    /// An orchestrator leaves others the time for an election.
+    ElectionTime,
+    /// A standby gets a changed password without a restart.
+    PasswordReload,
+    /// The PostgreSQL exporter is not a superuser.
+    MonitorRole,
+    /// The instances of a new shard start only if its bucket can be used.
+    BucketCheck,
+}
+
+impl Feature {
+    /// The first revision that has the feature.
+    pub const fn since(self) -> i32 {
+        match self {
+            Self::HangProbes
+            | Self::SharedMemoryLimit
+            | Self::OrchestratorTimeouts
+            | Self::EtcdMemberReplacement => REVISION_2,
+            Self::StandbyBackups | Self::Retention | Self::LocalPgctld | Self::ParameterFile => REVISION_3,
+            Self::ReadPort | Self::ElectionTime | Self::PasswordReload | Self::MonitorRole => REVISION_4,
+            Self::BucketCheck => REVISION_5,
+        }
+    }
+
+    /// True if a value of `workloadRevision` has the feature.
+    pub fn is_in(self, revision: Option<i32>) -> bool {
+        revision.unwrap_or(FIRST) >= self.since()
+    }
+}

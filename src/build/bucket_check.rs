@@ -5,7 +5,7 @@
 //! shard only until the shard has data, so no pod template changes when the check ends.
 
 use k8s_openapi::api::core::v1::Container;
-use multigres_crds::revision::REVISION_5;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, S3Backup, ShardPool, Truth};
 
 use super::container::container;
@@ -26,7 +26,7 @@ const SCRIPT: &str = concat!(
 
 /// The bucket of a shard whose pods have the init container.
 fn bucket(shard: &MultiShardSpec) -> Option<&S3Backup> {
-    shard.backup.s3.as_ref().filter(|_| shard.pods.revision() >= REVISION_5)
+    shard.backup.s3.as_ref().filter(|_| shard.pods.has(Feature::BucketCheck))
 }
 
 /// The script and its key, while a shard is new. The Job of a restore checks the bucket itself.
@@ -114,7 +114,7 @@ mod tests {
     fn only_new_shards_with_a_bucket_have_the_script() {
         let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
         let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
-        shard.pods.workload_revision = Some(REVISION_5);
+        shard.pods.workload_revision = Some(Feature::BucketCheck.since());
         assert_eq!(file(&shard, None), None);
         shard.backup = from_value(json!({"s3": {"bucket": "b", "region": "r"}})).unwrap();
         for (initialized, expected) in [(Truth::Unknown, true), (Truth::False, true), (Truth::True, false)] {

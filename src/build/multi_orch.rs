@@ -3,7 +3,7 @@
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
 use kube::ResourceExt;
 use multigres_crds::labels::{self, Labels};
-use multigres_crds::revision::{REVISION_2, REVISION_4};
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiOrch, MultiOrchSpec, OrchCell};
 
 use super::container::{ComponentContainer, with_read_only_root};
@@ -76,14 +76,14 @@ fn pod<'a>(orch: &'a MultiOrch, cell: &'a OrchCell, labels: &'a Labels) -> Pod<'
         "--service-id=$(POD_NAME)".to_owned(),
         format!("--watch-targets={}", spec.databases.join(",")),
     ];
-    if spec.pods.revision() >= REVISION_2 {
+    if spec.pods.has(Feature::OrchestratorTimeouts) {
         // A pooler sets up its own replication within 5 s. With a shorter timeout, multiorch would rewind about
         // every third healthy replica.
         args.push("--verify-replication-timeout=15s".to_owned());
         // Replace a primary that does not answer, even if standbys are still connected to it.
         args.push("--leader-postgres-response-threshold=10s".to_owned());
     }
-    if spec.pods.revision() >= REVISION_4 {
+    if spec.pods.has(Feature::ElectionTime) {
         // An election can take 7 s on a busy node. With the default of 4 s, the orchestrator of another cell would
         // then replace the new primary, because it does not know the result of the election yet. Planned failovers
         // do not wait.

@@ -6,7 +6,7 @@
 
 use k8s_openapi::api::core::v1::Container;
 use multigres_crds::resolve::log_sizes;
-use multigres_crds::revision::REVISION_3;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 
 /// Mount path of a shard's ConfigMap.
@@ -21,7 +21,7 @@ const RUN: [&str; 4] = ["sh", "-c", r#"export PATH="$0:$PATH"; exec "$@""#, CONF
 /// Since then, all of them do, because the retained data of a deleted database may need higher limits than
 /// Multigres sets.
 pub fn are_included(shard: &MultiShardSpec) -> bool {
-    shard.pods.revision() >= REVISION_3 || !shard.parameters.is_empty()
+    shard.pods.has(Feature::ParameterFile) || !shard.parameters.is_empty()
 }
 
 /// Files for the ConfigMap of a shard.

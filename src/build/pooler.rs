@@ -5,7 +5,7 @@ use multigres_crds::defaults;
 use multigres_crds::labels::Labels;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::MAX_CONNECTIONS;
-use multigres_crds::revision::{REVISION_2, REVISION_3, REVISION_4};
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
     MultiShardSpec, ResolvedContainer, S3Backup, SecretKeyReference, ShardPool, StringMap,
 };
@@ -139,7 +139,7 @@ impl<'a> Pooler<'a> {
             format!("--grpc-socket-file={POOLER_DIR}/pgctld.sock"),
             format!("--pg-hba-template={CONFIGURATION_PATH}/{PG_HBA_FILE}"),
         ];
-        if self.shard.pods.revision() >= REVISION_3 || self.shard.pods.internal_tls_secret_ref.is_some() {
+        if self.shard.pods.has(Feature::LocalPgctld) || self.shard.pods.internal_tls_secret_ref.is_some() {
             // pgctld executes the commands of any client that can connect, but only the pooler in the same pod
             // needs it.
             args.push("--grpc-bind-address=127.0.0.1".to_owned());
@@ -176,12 +176,12 @@ impl<'a> Pooler<'a> {
     /// The liveness probe of pgctld. It also updates the password file, and reloads the certificates of pgBackRest.
     fn pgctld_liveness(&self) -> Probe {
         let port = POSTGRES.to_string();
-        let mut probe = if self.shard.pods.revision() >= REVISION_2 {
+        let mut probe = if self.shard.pods.has(Feature::HangProbes) {
             hang::postgresql(SOCKET_DIR, &port, PGDATA)
         } else {
             with_liveness_interval(http_get("/live", PGCTLD_HTTP))
         };
-        if self.shard.pods.revision() >= REVISION_4 {
+        if self.shard.pods.has(Feature::PasswordReload) {
             probe = pgpass::updating(probe, PASSWORD_FILE, SOCKET_DIR, &port);
         }
         if self.shard.is_backed_up_by_standbys() {
@@ -224,7 +224,7 @@ impl<'a> Pooler<'a> {
             args,
         };
         let mut container = multipooler.container();
-        if self.shard.pods.revision() >= REVISION_2 {
+        if self.shard.pods.has(Feature::HangProbes) {
             container.liveness_probe = Some(hang::pooler(POOLER_HTTP));
         }
         let env = container.env.get_or_insert_default();
@@ -242,7 +242,9 @@ impl<'a> Pooler<'a> {
     /// The limit of shared memory, which equals the memory limit of PostgreSQL.
     fn shared_memory_limit(&self) -> Option<Quantity> {
         let limit = self.pool.postgres.resources.limits.get("memory");
-        (self.shard.pods.revision() >= REVISION_2)
+        self.shard
+            .pods
+            .has(Feature::SharedMemoryLimit)
             .then(|| limit.cloned().unwrap_or_else(|| SHARED_MEMORY_LIMIT.into()))
     }
 

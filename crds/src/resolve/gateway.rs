@@ -1,7 +1,7 @@
 //! Resolves a gateway and its Service.
 
 use super::default_values;
-use crate::revision::{FIRST, REVISION_4};
+use crate::revision::{FIRST, Feature};
 use crate::v1alpha1::{
     CellTemplate, DatabaseTemplateSpec, Gateway, GatewayService, MultigresClusterSpec, ServiceType,
 };
@@ -79,7 +79,7 @@ pub fn claims_an_address(annotation: &str) -> bool {
 
 /// The Service of a gateway with its defaults. A false `reads` is left out, so that older children stay as they are.
 fn gateway_service(service: GatewayService, revision: i32) -> GatewayService {
-    let has_reads = service.reads.unwrap_or(revision >= REVISION_4);
+    let has_reads = service.reads.unwrap_or(revision >= Feature::ReadPort.since());
     GatewayService {
         type_: Some(service.type_.unwrap_or_default()),
         port: Some(service.port.unwrap_or(defaults::GATEWAY_SERVICE_PORT)),

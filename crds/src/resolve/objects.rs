@@ -9,7 +9,7 @@ use super::topology::{cell_etcds, internal_tls};
 use super::units::{default_database, has_default_shard, is_unit};
 use crate::kind::ChildKind;
 use crate::names;
-use crate::revision::{REVISION_2, REVISION_3, REVISION_4};
+use crate::revision::Feature;
 use crate::v1alpha1::{DatabaseRole, DatabaseTemplate, MultigresCluster, MultigresClusterSpec};
 
 /// The part of a cluster from which an object is derived.
@@ -140,7 +140,7 @@ fn each_of_etcd(etcd: &names::Etcd, spec: &MultigresClusterSpec, f: &mut dyn FnM
     }
     f("Service", &etcd.peer());
     f("Service", &etcd.client());
-    if spec.workload_revision.is_some_and(|revision| revision >= REVISION_2) {
+    if Feature::EtcdMemberReplacement.is_in(spec.workload_revision) {
         f("ConfigMap", &etcd.settings());
     }
 }
@@ -212,9 +212,9 @@ fn each_of_database(
     let has_policies = spec.has_network_policies();
     let has_backup_volume = backup_location(spec, &template.spec).filesystem.is_some();
     let revision = spec.workload_revision;
-    let has_certificates = revision.is_some_and(|revision| revision >= REVISION_3);
+    let has_certificates = Feature::StandbyBackups.is_in(revision);
     let exporter = template.spec.postgres_exporter.as_ref();
-    let has_monitor = revision.is_some_and(|revision| revision >= REVISION_4)
+    let has_monitor = Feature::MonitorRole.is_in(revision)
         && exporter.is_some_and(|exporter| exporter.enabled == Some(true));
     each_shard(cluster, template, &mut |group, source, shard| {
         if has_units && !shard.is_default() {

@@ -15,7 +15,7 @@ use super::status::{BackupStatus, ReadSecret, RolloutStatus, Truth};
 use super::unit::{ShardAddress, Unit};
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
 use crate::names;
-use crate::revision::{REVISION_3, REVISION_4};
+use crate::revision::Feature;
 
 /// The pools of PostgreSQL instances that hold one key range of a table group.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -113,12 +113,12 @@ pub struct MultiShardSpec {
 impl MultiShardSpec {
     /// True if a standby can take a backup, once every pod has the current template.
     pub fn is_backed_up_by_standbys(&self) -> bool {
-        self.pods.revision() >= REVISION_3
+        self.pods.has(Feature::StandbyBackups)
     }
 
     /// True if the PostgreSQL exporter logs in with its own role. Before revision 4, it is the superuser.
     pub fn has_monitor(&self) -> bool {
-        self.postgres_exporter.is_some() && self.pods.revision() >= REVISION_4
+        self.postgres_exporter.is_some() && self.pods.has(Feature::MonitorRole)
     }
 }
 

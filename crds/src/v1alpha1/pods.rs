@@ -129,6 +129,11 @@ impl PodSettings {
     pub fn revision(&self) -> i32 {
         self.workload_revision.unwrap_or(revision::FIRST)
     }
+
+    /// True if the pod templates have a feature.
+    pub fn has(&self, feature: revision::Feature) -> bool {
+        feature.is_in(self.workload_revision)
+    }
 }
 
 /// Image pull policy of a container.

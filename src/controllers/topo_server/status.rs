@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::revision::REVISION_2;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::TopoServer;
 use multigres_planner::Reason;
 use multigres_planner::etcd::{MemberAction, MemberChange, MemberPlan, MemberStep, PodState, quorum};
@@ -113,7 +113,8 @@ fn member_lost(server: &TopoServer, cx: &Context, seen: &EtcdObservation) -> Opt
     let pod = crashing.into_iter().find(|pod| is_younger(&claims, pod))?;
     let message = format!(
         "Member {pod} does not start, and its volume is newer than those of the other members. If it lost its former \
-         volume, it cannot rejoin by itself: set spec.workloadRevision to {REVISION_2} or more, and the operator replaces it."
+         volume, it cannot rejoin by itself: set spec.workloadRevision to {} or more, and the operator replaces it.",
+        Feature::EtcdMemberReplacement.since()
     );
     Some(Trouble::lasting(Reason::TopologyMemberLost, message))
 }

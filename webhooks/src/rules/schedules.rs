@@ -10,7 +10,7 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use multigres_crds::defaults::{BACKUP_CRON, DIFFERENTIAL_BACKUPS, FULL_BACKUPS};
 use multigres_crds::names::is_dns_label;
 use multigres_crds::resolve::backup_setting;
-use multigres_crds::revision::REVISION_3;
+use multigres_crds::revision::Feature;
 use multigres_crds::schedule::{self, Closest, Schedule};
 use multigres_crds::v1alpha1::{
     Backup, BackupRetention, BackupSchedule, BackupStatus, BackupType, MultigresBackup,
@@ -196,7 +196,7 @@ rule!(
 
 fn ignored_retentions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let spec = cx.new.spec();
-    if spec.workload_revision.is_some_and(|revision| revision >= REVISION_3) || !manages_databases(&cx.new) {
+    if Feature::Retention.is_in(spec.workload_revision) || !manages_databases(&cx.new) {
         return;
     }
     let is_ignored = |database: &&Database<'_>| {
@@ -226,7 +226,8 @@ fn exceeds_multigres(retention: BackupRetention) -> bool {
 fn ignored_retention_warning(databases: &str) -> String {
     format!(
         "{databases}: only {FULL_BACKUPS} full backups and {DIFFERENTIAL_BACKUPS} differential one are kept; set \
-         workloadRevision to {REVISION_3} or more"
+         workloadRevision to {} or more",
+        Feature::Retention.since()
     )
 }
 
