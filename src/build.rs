@@ -53,6 +53,9 @@ pub use pooler::{BACKUP_PATH, DATA, SOCKET_DIR};
 pub use render::{manifests, render, render_children};
 pub use topo_server::{etcd_settings, peers};
 
+/// Default DNS domain of a Kubernetes cluster.
+pub const CLUSTER_DOMAIN: &str = "cluster.local";
+
 /// Settings that apply to everything that one operator builds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Environment {
@@ -67,7 +70,7 @@ pub struct Environment {
 impl Default for Environment {
     fn default() -> Self {
         Self {
-            cluster_domain: "cluster.local".to_owned(),
+            cluster_domain: CLUSTER_DOMAIN.to_owned(),
             operator_namespace: defaults::OPERATOR_NAMESPACE.to_owned(),
             certificates: Timing::default(),
         }

@@ -21,7 +21,9 @@ pub use traces::TraceExport;
 /// already reports as plain text.
 const QUIET: &str = "kube_client=error,kube_runtime=error";
 /// Default filter.
-const FILTER: &str = "info";
+pub const FILTER: &str = "info";
+/// The default format of the log.
+pub const FORMAT: &str = "text";
 
 /// The log, or the export of traces, with its own filter.
 type LogLayer = Box<dyn Layer<Registry> + Send + Sync>;
@@ -34,7 +36,7 @@ pub struct LogArgs {
     #[arg(long, value_name = "LEVEL", default_value = FILTER, value_parser = filter)]
     log_level: String,
     /// Format of the log
-    #[arg(long, value_enum, default_value = "text")]
+    #[arg(long, value_enum, default_value = FORMAT)]
     log_format: LogFormat,
 }
 

@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::admission::{self, CertificateSource, Own, Trust, TrustGates};
-use crate::build::Environment;
+use crate::build::{CLUSTER_DOMAIN, Environment};
 use crate::client::Clients;
 use crate::controllers::{Caches, Dependencies, Engine};
 use crate::crd_check::check_crds;
@@ -66,7 +66,7 @@ pub struct RunArgs {
     #[arg(long, value_enum, default_value = "multigres")]
     topology: TopologyClient,
     /// DNS domain of the Kubernetes cluster
-    #[arg(long, default_value = "cluster.local")]
+    #[arg(long, default_value = CLUSTER_DOMAIN)]
     cluster_domain: String,
 }
 

@@ -35,6 +35,11 @@ pub use readiness::{Gate, Readiness};
 use crate::metrics::Metrics;
 use accept::Guarded;
 
+/// Default address for admission requests.
+pub const WEBHOOK_ADDRESS: &str = "[::]:9443";
+/// Default address of the metrics and of the readiness.
+pub const OPS_ADDRESS: &str = "[::]:8080";
+
 /// Time limit of a TLS handshake.
 const HANDSHAKE: Duration = Duration::from_secs(10);
 
@@ -46,10 +51,10 @@ const IDLE: Duration = Duration::from_mins(2);
 #[derive(Clone, Debug, clap::Args)]
 pub struct ServerArgs {
     /// Address of the admission webhooks (HTTPS); port 0 selects a free port
-    #[arg(long, value_name = "IP:PORT", default_value = "[::]:9443")]
+    #[arg(long, value_name = "IP:PORT", default_value = WEBHOOK_ADDRESS)]
     pub webhook_address: SocketAddr,
     /// Address of /livez, /readyz and /metrics (HTTP); port 0 selects a free port
-    #[arg(long, value_name = "IP:PORT", default_value = "[::]:8080")]
+    #[arg(long, value_name = "IP:PORT", default_value = OPS_ADDRESS)]
     pub ops_address: SocketAddr,
     /// Time for which the operator continues to answer after SIGTERM, until API servers use other replicas
     #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = duration)]

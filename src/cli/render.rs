@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::{Exit, documents, validate};
-use crate::build::{self, Build, Environment, Manifest};
+use crate::build::{self, Build, CLUSTER_DOMAIN, Environment, Manifest};
 use crate::yaml;
 
 /// Print every object that the operator would create for the manifests
@@ -25,7 +25,7 @@ pub struct Args {
     #[arg(short, long, default_value = "default")]
     namespace: String,
     /// DNS domain of the Kubernetes cluster
-    #[arg(long, default_value = "cluster.local")]
+    #[arg(long, default_value = CLUSTER_DOMAIN)]
     cluster_domain: String,
     /// Namespace of the operator, for the network policies
     #[arg(long, value_name = "NAMESPACE", default_value = crate::install::NAMESPACE)]

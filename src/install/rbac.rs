@@ -35,35 +35,28 @@ pub(super) fn objects(installation: &Installation) -> Vec<Value> {
     objects
 }
 
-pub(super) fn service_account(installation: &Installation) -> Value {
+fn service_account(installation: &Installation) -> Value {
     let mut metadata = installation.metadata(installation.service_account());
     metadata["annotations"] = json!(installation.values.service_account.annotations);
     json!({ "apiVersion": "v1", "kind": "ServiceAccount", "metadata": without_empty(metadata) })
 }
 
 /// The `ClusterRole` of the operator. If `everywhere` is true, it includes the permissions in all namespaces.
-pub(super) fn cluster_role(installation: &Installation, everywhere: bool) -> Value {
+fn cluster_role(installation: &Installation, everywhere: bool) -> Value {
     let rules = if everywhere { [namespaced_rules(), cluster_rules()].concat() } else { cluster_rules() };
     role("ClusterRole", &json!({ "name": installation.name(), "labels": installation.labels() }), &rules)
 }
 
 /// The binding of the `ClusterRole`, and the Role in the operator's own namespace with its binding.
-pub(super) fn role_and_bindings(installation: &Installation) -> [Value; 3] {
+fn role_and_bindings(installation: &Installation) -> [Value; 3] {
     let certificates: Vec<String> =
         [AUTHORITY.to_owned()].into_iter().chain(installation.certificate_secret()).collect();
-    let rules = [
-        // Leader election.
-        rule("coordination.k8s.io", &["leases"], &["get", "create", "update"]),
-        // Certificates of the webhooks.
-        named(rule("", &["secrets"], &["get", "list", "watch", "patch"]), &certificates),
-        rule("", &["secrets"], &["create"]),
-    ];
-    let own = role("Role", &installation.metadata(installation.name()), &rules);
+    let own = role("Role", &installation.metadata(installation.name()), &own_rules(&certificates));
     [binding(installation, &cluster_role(installation, false)), own.clone(), binding(installation, &own)]
 }
 
 /// Role and binding of the operator in a namespace with clusters.
-pub(super) fn namespaced(installation: &Installation, watched: &str) -> [Value; 2] {
+fn namespaced(installation: &Installation, watched: &str) -> [Value; 2] {
     let mut metadata = installation.metadata(&format!("{}-clusters", installation.name()));
     metadata["namespace"] = json!(watched);
     let role = role("Role", &metadata, &namespaced_rules());
@@ -95,12 +88,8 @@ fn binding(installation: &Installation, role: &Value) -> Value {
 
 /// Roles that Kubernetes aggregates into its own ones for people. Viewers can read everything, and editors can write
 /// clusters. Only the operator writes children.
-pub(super) fn people(installation: &Installation) -> Vec<Value> {
-    let written = Kind::WRITTEN.map(Kind::plural);
-    let kinds: Vec<_> = ChildKind::ALL.map(ChildKind::plural).into_iter().chain(written.clone()).collect();
-    let view = rule(GROUP, &kinds, &["get", "list", "watch"]);
-    let edit = rule(GROUP, &written, &["create", "update", "patch", "delete", "deletecollection"]);
-    [("view", vec![view.clone()]), ("edit", vec![view.clone(), edit.clone()]), ("admin", vec![view, edit])]
+fn people(installation: &Installation) -> Vec<Value> {
+    rules_of_people()
         .map(|(name, rules)| {
             let mut labels = installation.labels();
             labels.insert(format!("{RBAC}/aggregate-to-{name}"), "true".to_owned());
@@ -108,6 +97,31 @@ pub(super) fn people(installation: &Installation) -> Vec<Value> {
             role("ClusterRole", &metadata, &rules)
         })
         .into()
+}
+
+/// The rules of all roles, for the chart.
+pub(super) fn rules() -> Value {
+    let people: Value = rules_of_people().into_iter().collect();
+    json!({ "cluster": cluster_rules(), "namespaced": namespaced_rules(), "own": own_rules(&[AUTHORITY]), "people": people })
+}
+
+fn rules_of_people() -> [(&'static str, Vec<Value>); 3] {
+    let written = Kind::WRITTEN.map(Kind::plural);
+    let kinds: Vec<_> = ChildKind::ALL.map(ChildKind::plural).into_iter().chain(written.clone()).collect();
+    let view = rule(GROUP, &kinds, &["get", "list", "watch"]);
+    let edit = rule(GROUP, &written, &["create", "update", "patch", "delete", "deletecollection"]);
+    [("view", vec![view.clone()]), ("edit", vec![view.clone(), edit.clone()]), ("admin", vec![view, edit])]
+}
+
+/// Permissions in the operator's own namespace.
+fn own_rules(certificates: &[impl AsRef<str>]) -> [Value; 3] {
+    [
+        // Leader election.
+        rule("coordination.k8s.io", &["leases"], &["get", "create", "update"]),
+        // Certificates of the webhooks.
+        named(rule("", &["secrets"], &["get", "list", "watch", "patch"]), certificates),
+        rule("", &["secrets"], &["create"]),
+    ]
 }
 
 /// Permissions on resources without a namespace.

@@ -4,9 +4,20 @@ use serde_json::{Value, json};
 
 use super::values::{Texts, Values};
 use super::{Installation, NAME, SERVICE_PORT, selector, without_empty};
+use crate::build::CLUSTER_DOMAIN;
+use crate::{logging, server};
 
 /// Default port of the metrics and of the readiness.
 pub const OPS_PORT: u16 = 8080;
+
+/// The flags that values set, with the operator's defaults.
+pub(super) const FLAGS: [(&str, &str); 5] = [
+    ("log-level", logging::FILTER),
+    ("log-format", logging::FORMAT),
+    ("webhook-address", server::WEBHOOK_ADDRESS),
+    ("ops-address", server::OPS_ADDRESS),
+    ("cluster-domain", CLUSTER_DOMAIN),
+];
 
 /// Service and Deployment, and the disruption budget and the NetworkPolicy if they are enabled.
 pub(super) fn objects(installation: &Installation) -> Vec<Value> {
@@ -145,17 +156,18 @@ fn container(installation: &Installation) -> Value {
 fn arguments(installation: &Installation) -> Vec<String> {
     let values = &installation.values;
     let address = |port: u16| format!("{}:{port}", values.listen_address);
-    let with_defaults = [
-        ("log-level", values.log.level.clone(), "info"),
-        ("log-format", values.log.format.to_string(), "text"),
-        ("webhook-address", address(values.webhook.port), "[::]:9443"),
-        ("ops-address", address(values.ops.port), "[::]:8080"),
-        ("cluster-domain", values.cluster_domain.clone(), "cluster.local"),
+    let (log, domain) = (&values.log, values.cluster_domain.clone());
+    let given = [
+        log.level.clone(),
+        log.format.to_string(),
+        address(values.webhook.port),
+        address(values.ops.port),
+        domain,
     ];
-    let changed = with_defaults.into_iter().filter(|(_, value, default)| value != default);
+    let changed = FLAGS.into_iter().zip(given).filter(|((_, default), value)| value != default);
     let user = (!values.service_account.name.is_empty()).then(|| installation.service_account_user());
     let options = changed
-        .map(|(name, value, _)| (name, value))
+        .map(|((name, _), value)| (name, value))
         .chain(user.map(|user| ("user", user)))
         .chain(values.watch_namespaces.iter().map(|namespace| ("watch-namespace", namespace.clone())))
         .chain(installation.certificate_secret().map(|secret| ("certificate-secret", secret)))

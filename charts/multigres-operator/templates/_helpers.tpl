@@ -54,13 +54,16 @@
 {{/* Arguments as a JSON list. What is the operator's default is left out. */}}
 {{- define "multigres-operator.args" -}}
 {{- $args := list "run" -}}
-{{- if ne .Values.log.level "info" }}{{ $args = append $args (printf "--log-level=%s" .Values.log.level) }}{{ end -}}
-{{- if ne .Values.log.format "text" }}{{ $args = append $args (printf "--log-format=%s" .Values.log.format) }}{{ end -}}
-{{- $webhooks := printf "%s:%d" .Values.listenAddress (int .Values.webhook.port) -}}
-{{- if ne $webhooks "[::]:9443" }}{{ $args = append $args (printf "--webhook-address=%s" $webhooks) }}{{ end -}}
-{{- $ops := printf "%s:%d" .Values.listenAddress (int .Values.ops.port) -}}
-{{- if ne $ops "[::]:8080" }}{{ $args = append $args (printf "--ops-address=%s" $ops) }}{{ end -}}
-{{- if ne .Values.clusterDomain "cluster.local" }}{{ $args = append $args (printf "--cluster-domain=%s" .Values.clusterDomain) }}{{ end -}}
+{{- $defaults := .Files.Get "files/flags.json" | fromJson -}}
+{{- range list
+  (list "log-level" .Values.log.level)
+  (list "log-format" .Values.log.format)
+  (list "webhook-address" (printf "%s:%d" .Values.listenAddress (int .Values.webhook.port)))
+  (list "ops-address" (printf "%s:%d" .Values.listenAddress (int .Values.ops.port)))
+  (list "cluster-domain" .Values.clusterDomain)
+-}}
+{{- if ne (last .) (get $defaults (first .)) }}{{ $args = append $args (printf "--%s=%s" (first .) (last .)) }}{{ end -}}
+{{- end -}}
 {{- with .Values.serviceAccount.name }}{{ $args = append $args (printf "--user=system:serviceaccount:%s:%s" $.Release.Namespace .) }}{{ end -}}
 {{- range .Values.watchNamespaces }}{{ $args = append $args (printf "--watch-namespace=%s" .) }}{{ end -}}
 {{- with include "multigres-operator.certificateSecret" . }}{{ $args = append $args (printf "--certificate-secret=%s" .) }}{{ end -}}
@@ -71,19 +74,32 @@
 {{- concat $args (.Values.extraArgs | default list) | toJson -}}
 {{- end }}
 
-{{/* Further conditions of a webhook's namespaceSelector. */}}
-{{- define "multigres-operator.watched" -}}
-{{- with .Values.watchNamespaces }}
-    - key: kubernetes.io/metadata.name
-      operator: In
-      values: {{ toJson . }}
-{{- end }}
-{{- with .Values.webhook.namespaceSelector.matchExpressions }}
-{{ toYaml . | indent 4 }}
-{{- end }}
-{{- with .Values.webhook.namespaceSelector.matchLabels }}
-    matchLabels: {{ toJson . }}
-{{- end }}
+{{/* A role and its binding to the operator, for a list of the root context, the name, the namespace and the rules. */}}
+{{- define "multigres-operator.boundRole" -}}
+{{- $root := first . -}}
+{{- $kind := ternary "ClusterRole" "Role" (empty (index . 2)) -}}
+{{- $metadata := dict "name" (index . 1) "labels" (include "multigres-operator.labels" $root | fromYaml) -}}
+{{- with index . 2 }}{{ $_ := set $metadata "namespace" . }}{{ end -}}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ $kind }}
+metadata:
+  {{- toYaml $metadata | nindent 2 }}
+rules:
+{{ toYaml (last .) }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ $kind }}Binding
+metadata:
+  {{- toYaml $metadata | nindent 2 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: {{ $kind }}
+  name: {{ $metadata.name }}
+subjects:
+- kind: ServiceAccount
+  name: {{ include "multigres-operator.serviceAccountName" $root }}
+  namespace: {{ $root.Release.Namespace | quote }}
 {{- end }}
 
 {{/* Annotations of what `helm test` makes, by its place in the order. A pod that fails stays, with its log. */}}

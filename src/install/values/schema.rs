@@ -10,10 +10,6 @@ use super::{Values, defaults};
 const OWN_ARGUMENTS: &str = "^--(authority-lifetime|certificate-lifetime|certificate-secret|kubeconfig|log-format|log-level|\
      namespace|user)(=|$)";
 
-/// Arguments with an address, and those of them with the port that the pod declares by default.
-const ADDRESSES: [&str; 2] =
-    ["^--(webhook|ops)-address(=|$)", "^--(webhook-address=.*:9443|ops-address=.*:8080)$"];
-
 /// The level of the log, and then those of single modules.
 const LOG_LEVELS: &str = "^(error|warn|info|debug|trace)(,[a-z0-9_:]+=(off|error|warn|info|debug|trace))*$";
 
@@ -25,12 +21,14 @@ pub fn schema() -> io::Result<Value> {
     let generator =
         schemars::generate::SchemaSettings::draft07().with(|settings| settings.inline_subschemas = true);
     let mut schema = json!(generator.into_generator().into_root_schema_for::<Values>());
-    let properties = &mut schema["properties"];
+    let (properties, defaults) = (&mut schema["properties"], defaults()?);
+    // An argument may set an address only with the port that the pod declares by default.
+    let [webhook, ops] = ["webhook", "ops"].map(|section| &defaults[section]["port"]);
     properties["extraArgs"]["items"] = json!({
         "type": "string",
         "not": { "pattern": OWN_ARGUMENTS },
-        "if": { "pattern": ADDRESSES[0] },
-        "then": { "pattern": ADDRESSES[1] },
+        "if": { "pattern": "^--(webhook|ops)-address(=|$)" },
+        "then": { "pattern": format!("^--(webhook-address=.*:{webhook}|ops-address=.*:{ops})$") },
     });
     properties["image"]["type"] = json!(["object", "string"]);
     properties["log"]["properties"]["level"]["pattern"] = json!(LOG_LEVELS);
@@ -41,7 +39,7 @@ pub fn schema() -> io::Result<Value> {
     let timeout = &mut properties["webhook"]["properties"]["timeoutSeconds"];
     timeout["minimum"] = json!(1);
     timeout["maximum"] = json!(30);
-    require(&mut schema, &defaults()?);
+    require(&mut schema, &defaults);
     Ok(schema)
 }
 
