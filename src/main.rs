@@ -1,5 +1,7 @@
 //! The binary of the Multigres operator. It runs the command that its arguments name.
 
+mod allocator;
+
 use std::io;
 use std::process::ExitCode;
 

@@ -1,15 +1,15 @@
 //! Reads the manifests for the commands: several documents per file, lists, directories, and standard input.
 
 use std::collections::HashSet;
-use std::fmt;
-use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::{fmt, fs};
 
 use anyhow::bail;
 use multigres_webhooks::document::path::FieldPath;
 use serde_json::{Map, Value};
+use walkdir::{DirEntry, WalkDir};
 
 use crate::yaml::parse;
 use crate::yaml::source::{Node, Span, Unreadable};
@@ -235,38 +235,24 @@ fn files(path: &Path) -> Vec<FoundFile> {
     if !path.is_dir() {
         return vec![(path.to_owned(), Ok(()))];
     }
-    let mut found = Vec::new();
-    descend(path, &mut found);
+    // Links to directories are not followed, because they may form a cycle.
+    let is_shown =
+        |entry: &DirEntry| entry.depth() == 0 || !entry.file_name().as_encoded_bytes().starts_with(b".");
+    let manifest = |entry: walkdir::Result<DirEntry>| match entry {
+        Ok(entry) => {
+            let ending = entry.path().extension().filter(|_| !entry.file_type().is_dir())?;
+            MANIFESTS.iter().any(|manifest| ending == *manifest).then(|| (entry.path().to_owned(), Ok(())))
+        }
+        // If a directory cannot be read, the others still are.
+        Err(error) => Some((error.path().unwrap_or(path).to_owned(), Err(error.into_io_error()?))),
+    };
+    let mut found: Vec<FoundFile> =
+        WalkDir::new(path).into_iter().filter_entry(is_shown).filter_map(manifest).collect();
     if found.is_empty() {
         found.push((path.to_owned(), Err(io::Error::new(io::ErrorKind::NotFound, "no YAML files"))));
     }
     found.sort_by(|(one, _), (another, _)| one.cmp(another));
     found
-}
-
-/// Adds the files of a directory. If it cannot be read, the others still are.
-fn descend(directory: &Path, found: &mut Vec<FoundFile>) {
-    if let Err(error) = list(directory, found) {
-        found.push((directory.to_owned(), Err(error)));
-    }
-}
-
-/// Does not follow links to directories, because they may form a cycle.
-fn list(directory: &Path, found: &mut Vec<FoundFile>) -> io::Result<()> {
-    for entry in fs::read_dir(directory)? {
-        let entry = entry?;
-        let path = entry.path();
-        if entry.file_name().as_encoded_bytes().starts_with(b".") {
-            continue;
-        }
-        if entry.file_type()?.is_dir() {
-            descend(&path, found);
-        } else if path.extension().is_some_and(|ending| MANIFESTS.iter().any(|manifest| ending == *manifest))
-        {
-            found.push((path, Ok(())));
-        }
-    }
-    Ok(())
 }
 
 fn content(path: &Path) -> io::Result<Vec<u8>> {

@@ -9,6 +9,8 @@
 
 #![allow(clippy::unwrap_used, missing_docs, reason = "a benchmark fails by panicking")]
 
+#[path = "../../src/allocator.rs"]
+mod allocator;
 mod listening;
 #[expect(dead_code, reason = "the reviews are made by the API server here")]
 mod reviews;

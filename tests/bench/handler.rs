@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, missing_docs, reason = "a benchmark fails by panicking")]
 
+#[path = "../../src/allocator.rs"]
+mod allocator;
 mod reviews;
 
 use std::hint::black_box;

@@ -4,10 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use serde_sarif::sarif::{
-    self, ArtifactLocation, Location, PhysicalLocation, Region, ReportingConfiguration, ReportingDescriptor,
-    ResultLevel, Run, Sarif, ToolComponent,
-};
+use serde_json::{Value, json};
 
 use super::judgment::{Judgment, Remark, Severity};
 use super::{CheckedInput, rules};
@@ -19,7 +16,7 @@ const SCHEMA: &str =
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// All findings as one run.
-pub fn log(review: &CheckedInput) -> Sarif {
+pub fn log(review: &CheckedInput) -> Value {
     let mut levels: BTreeMap<&'static str, Severity> = BTreeMap::new();
     for finding in review.judgments.iter().flat_map(Judgment::findings) {
         let level = levels.entry(finding.id).or_insert(finding.level);
@@ -31,51 +28,38 @@ pub fn log(review: &CheckedInput) -> Sarif {
         .iter()
         .flat_map(|judgment| judgment.findings().map(move |finding| (judgment, finding)));
     let results = findings.map(|(judgment, finding)| result(judgment, &finding, index(finding.id)));
-    let driver = ToolComponent::builder()
-        .name(env!("CARGO_PKG_NAME"))
-        .version(env!("CARGO_PKG_VERSION"))
-        .information_uri(env!("CARGO_PKG_REPOSITORY"))
-        .rules(levels.iter().map(|(&id, &level)| rule(id, level)).collect::<Vec<_>>())
-        .build();
-    let run =
-        Run::builder().tool(driver).column_kind("unicodeCodePoints").results(results.collect::<Vec<_>>());
-    Sarif::builder().schema(SCHEMA).version("2.1.0").runs(vec![run.build()]).build()
-}
-
-fn rule(id: &'static str, level: Severity) -> ReportingDescriptor {
-    ReportingDescriptor::builder()
-        .id(id)
-        .short_description(&rules::summary(id).to_owned())
-        .help_uri(rules::help(id))
-        .default_configuration(ReportingConfiguration::builder().level(level.as_str()).build())
-        .build()
-}
-
-fn result(judgment: &Judgment, finding: &Remark<'_>, rule_index: usize) -> sarif::Result {
-    let file = ArtifactLocation::builder().uri(uri(Path::new(&judgment.file.name))).build();
-    let region = finding.span.map(|span| {
-        Region::builder()
-            .start_line(number(span.line))
-            .start_column(number(span.column))
-            .end_line(number(span.line))
-            .end_column(number(span.end_column(&judgment.file.text)))
-            .build()
+    let driver = json!({
+        "informationUri": env!("CARGO_PKG_REPOSITORY"),
+        "name": env!("CARGO_PKG_NAME"),
+        "rules": levels.iter().map(|(&id, &level)| rule(id, level)).collect::<Value>(),
+        "version": env!("CARGO_PKG_VERSION"),
     });
-    let location = PhysicalLocation { region, ..PhysicalLocation::builder().artifact_location(file).build() };
-    sarif::Result::builder()
-        .rule_id(finding.id)
-        .rule_index(number(rule_index))
-        .level(match finding.level {
-            Severity::Error => ResultLevel::Error,
-            Severity::Warning => ResultLevel::Warning,
-        })
-        .message(&finding.message.to_string())
-        .locations(vec![Location::builder().physical_location(location).build()])
-        .build()
+    let run = json!({ "columnKind": "unicodeCodePoints", "results": results.collect::<Value>(), "tool": { "driver": driver } });
+    json!({ "$schema": SCHEMA, "runs": [run], "version": "2.1.0" })
 }
 
-fn number(position: impl TryInto<i64>) -> i64 {
-    position.try_into().unwrap_or(i64::MAX)
+fn rule(id: &'static str, level: Severity) -> Value {
+    json!({
+        "defaultConfiguration": { "level": level.as_str() },
+        "helpUri": rules::help(id),
+        "id": id,
+        "shortDescription": { "text": rules::summary(id) },
+    })
+}
+
+fn result(judgment: &Judgment, finding: &Remark<'_>, rule_index: usize) -> Value {
+    let mut location = json!({ "artifactLocation": { "uri": uri(Path::new(&judgment.file.name)) } });
+    if let Some(span) = finding.span {
+        let end = span.end_column(&judgment.file.text);
+        location["region"] = json!({ "endColumn": end, "endLine": span.line, "startColumn": span.column, "startLine": span.line });
+    }
+    json!({
+        "level": finding.level.as_str(),
+        "locations": [{ "physicalLocation": location }],
+        "message": { "text": finding.message.to_string() },
+        "ruleId": finding.id,
+        "ruleIndex": rule_index,
+    })
 }
 
 /// The URI of a file. Relative paths stay relative to the working directory, as code scanning expects.

@@ -51,7 +51,7 @@ proptest! {
         let printed = String::from_utf8(printed).unwrap();
         prop_assert_eq!(printed.lines().count(), judgment.findings().count());
         prop_assert!(printed.lines().all(|line| line.starts_with("::error file=") || line.starts_with("::warning file=")));
-        let log = serde_json::to_value(sarif::log(&review)).unwrap();
+        let log = sarif::log(&review);
         prop_assert_eq!(log["runs"][0]["results"].as_array().unwrap().len(), judgment.findings().count());
         human::print(&review, &mut anstream::StripStream::new(Vec::new())).unwrap();
     }

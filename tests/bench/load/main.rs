@@ -6,6 +6,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a benchmark fails by panicking")]
 #![allow(clippy::cast_precision_loss, reason = "what is measured is far less precise")]
 
+#[path = "../../../src/allocator.rs"]
+mod allocator;
 mod client;
 mod compare;
 #[path = "../listening.rs"]

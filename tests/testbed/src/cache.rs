@@ -23,7 +23,12 @@ pub fn directory() -> anyhow::Result<PathBuf> {
 /// A short name that depends on all inputs.
 pub fn key(inputs: impl IntoIterator<Item: AsRef<[u8]>>) -> String {
     let digest = inputs.into_iter().fold(Sha256::new(), Sha256::chain_update);
-    format!("{:x}", digest.finalize())[..16].to_owned()
+    hex(&digest.finalize()[..8])
+}
+
+/// A digest in hexadecimal digits.
+pub fn hex(digest: &[u8]) -> String {
+    digest.iter().fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
 }
 
 /// Creates a file of the cache if it does not exist.

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::BuiltImage;
+use crate::cache::hex;
 
 const INDEX: &str = "application/vnd.oci.image.index.v1+json";
 /// Media type of an image's manifest.
@@ -53,7 +54,7 @@ pub fn documents(image: &BuiltImage) -> anyhow::Result<(String, String)> {
 
 /// The SHA-256 digest of a document in hexadecimal.
 pub fn digest(document: &str) -> String {
-    format!("{:x}", Sha256::digest(document))
+    hex(&Sha256::digest(document))
 }
 
 struct Archive<W: Write> {
@@ -160,7 +161,7 @@ mod tests {
 
         let entries = entries(&archive);
         for (path, contents) in entries.iter().filter(|(path, _)| path.starts_with("blobs/")) {
-            assert_eq!(*path, blob(&format!("{:x}", Sha256::digest(contents))));
+            assert_eq!(*path, blob(&hex(&Sha256::digest(contents))));
         }
         let read = |descriptor: &Value| {
             let digest = descriptor["digest"].as_str().unwrap().trim_start_matches("sha256:");

@@ -8,7 +8,7 @@ use std::time::UNIX_EPOCH;
 
 use sha2::{Digest, Sha256};
 
-use crate::cache;
+use crate::cache::{self, hex};
 use crate::command::run;
 use crate::packages;
 use crate::state::absent_is_fine;
@@ -165,7 +165,7 @@ fn write_tar(
     append(&mut archive)?;
     let mut finished = archive.into_inner()?;
     finished.flush()?;
-    Ok(format!("{:x}", finished.digest.finalize()))
+    Ok(hex(&finished.digest.finalize()))
 }
 
 struct Digesting<W> {
