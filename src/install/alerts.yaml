@@ -1,7 +1,7 @@
 # The alerts of the chart. `make generate` writes their rules and docs/runbooks.md from this file.
 #
 # Texts name labels of the alert in capitals: NAMESPACE, CLUSTER, CELL, DATABASE, SHARD, REASON. An alert with REASON in
-# its name becomes one for each reason for which a cluster can be stalled. MEANING is what src/reason.rs says about it.
+# its name becomes one for each reason for which a cluster can be stalled. MEANING is what planner/src/reason.rs says about it.
 - name: MultigresNotServingWrites
   severity: critical
   expr: multigres_operator_serving_writes == 0
