@@ -165,7 +165,7 @@ mod tests {
     }
 
     /// Durations, whose debug form is plain text.
-    const DURATIONS: [&str; 3] = ["started.elapsed()", "self.drain", "self.grace"];
+    const DURATIONS: [&str; 4] = ["elapsed,", "started.elapsed()", "self.drain", "self.grace"];
 
     /// `?name` in a macro of tracing logs the debug form of a value.
     #[test]

@@ -20,7 +20,8 @@ pub fn add(tree: &Path, offer: &mut Offer) {
     let mut source = Source::default();
     source.read("operator", &tree.join("src/lib.rs"));
     source.read("main", &tree.join("src/main.rs"));
-    for name in LIBRARIES {
+    // Older releases have no planner.
+    for name in LIBRARIES.into_iter().chain(tree.join("planner").exists().then_some("planner")) {
         source.read(name, &tree.join(name).join("src/lib.rs"));
     }
     let named = |name: &str| source.find("operator::cli", &syn::parse_str(name).unwrap());

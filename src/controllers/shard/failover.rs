@@ -99,7 +99,8 @@ async fn run_failover(cx: &Context, shard: &MultiShard, leader: &Leader, pod: &O
     let failover = ShardFailover { cx, shard, leader, pod, ending, global, cells };
     let started = cx.clock.moment();
     let end = call_until_led(&failover).await;
-    tracing::info!(shard = shard.name_any(), %end, elapsed = ?cx.clock.moment().since(started), "multiorch was told");
+    let elapsed = cx.clock.moment().since(started);
+    tracing::info!(shard = shard.name_any(), %end, ?elapsed, "multiorch was told");
 }
 
 /// Implements [`Failover`] with the running components of a shard.
