@@ -201,7 +201,7 @@ async fn metrics_show_that_deleted_clusters_are_forgotten() {
         namespace.until("statefulset", &set, "is made", |_| true).await;
     }
     let before = memory_sizes(&installation).await;
-    for memory in ["objects", "statuses", "verified", "passwords"] {
+    for memory in ["objects", "statuses", "verified", "shards"] {
         let known = before.iter().find(|(name, _)| name == memory);
         assert!(known.is_some_and(|(_, count)| *count >= 30), "{memory}: {before:?}");
     }
