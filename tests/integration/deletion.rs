@@ -209,7 +209,7 @@ async fn metrics_show_that_deleted_clusters_are_forgotten() {
     let nothing =
         || async { memory_sizes(&installation).await.iter().all(|(_, count)| *count == 0).then_some(()) };
     // On a busy machine, Kubernetes takes minutes to delete so many pods.
-    for _ in 0..10 {
+    for _ in 0..2 {
         if eventually("nothing is remembered", nothing).await.is_ok() {
             break;
         }

@@ -30,11 +30,11 @@ use testbed::ProcessGroup;
 use testbed::binaries::ETCD;
 use testbed::pki::{Authority, Identity};
 
-use crate::installation::port_was_taken;
+use crate::installation::{PATIENCE, port_was_taken};
 
 const ROOT: &str = "/multigres/global";
-/// Longest wait. Only a failing test takes so long.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// Time within which calls must give up on an endpoint that does not answer.
+const GIVE_UP: Duration = Duration::from_secs(30);
 
 /// An etcd with one member, which ends when this value is dropped.
 struct Server {
@@ -305,7 +305,7 @@ async fn one_reachable_endpoint_is_enough() -> anyhow::Result<()> {
     let (_listener, silent) = silent();
     for dead in [nobody(), silent] {
         let access = access(&format!("{dead},{}", server.address), None);
-        let reachable = tokio::time::timeout(PATIENCE, Client.reachable(&access)).await?;
+        let reachable = tokio::time::timeout(GIVE_UP, Client.reachable(&access)).await?;
         assert_eq!(reachable, Truth::True, "{dead}");
     }
     Ok(())
@@ -316,7 +316,7 @@ async fn calls_to_an_unreachable_topology_time_out() -> anyhow::Result<()> {
     let (_listener, silent) = silent();
     for address in [nobody(), silent, format!("{},{}", nobody(), nobody())] {
         let (access, cell, shard) = (access(&address, None), cell("etcd:2379"), shard());
-        let (reachable, written, roles) = tokio::time::timeout(PATIENCE, async {
+        let (reachable, written, roles) = tokio::time::timeout(GIVE_UP, async {
             tokio::join!(
                 Client.reachable(&access),
                 Client.ensure_cell(&access, &cell),

@@ -37,15 +37,13 @@ use self::namespaces::delete_all;
 use self::objects::{Key, Objects, Requests};
 use self::report::Report;
 use self::world::{CLUSTER, World};
-use crate::installation::{Installation, OPERATOR, eventually};
+use crate::installation::{Installation, OPERATOR, PATIENCE, eventually};
 
 const STEPS: usize = 20;
 /// Default number of sequences in a round.
 const ROUND: usize = 20;
 /// Number of clusters that are applied afresh at the same time. With more, admission could exceed its time limit.
 const AT_ONCE: usize = 4;
-/// Longest time until a round has converged. Only a failing round takes so long.
-const PATIENCE: Duration = Duration::from_mins(4);
 /// A round has converged after this time without a write. It is longer than the interval of the operator's
 /// polls. Several such periods with writes may come first.
 const QUIET: Duration = Duration::from_secs(12);

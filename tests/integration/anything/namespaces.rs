@@ -1,7 +1,5 @@
 //! Deletion of namespaces with clusters.
 
-use std::time::Duration;
-
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use k8s_openapi::api::core::v1::Namespace;
@@ -15,10 +13,7 @@ use tokio::time::timeout;
 use super::edits::cluster;
 use super::objects::{CLUSTERS, Requests, STATEFUL_SETS, path};
 use super::{create_namespace, operator};
-use crate::installation::eventually;
-
-/// Longest time in which no namespace goes. Only a failing test takes so long.
-const PATIENCE: Duration = Duration::from_mins(5);
+use crate::installation::{PATIENCE, eventually};
 
 /// Deletes namespaces in a random order, and returns how many of them are gone in the end.
 pub async fn delete_all(requests: &Requests, namespaces: &[String], seed: u64) -> usize {

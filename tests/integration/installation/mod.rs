@@ -26,8 +26,9 @@ pub const NAMESPACE: &str = "multigres-system";
 /// User name of the operator.
 pub const OPERATOR: &str = "system:serviceaccount:multigres-system:multigres-operator";
 
-/// Longest wait for any condition. Only a failing test takes so long.
-pub const PATIENCE: Duration = Duration::from_mins(1);
+/// Longest wait for any condition. Only a failing test takes so long, even if it shares two cores with the largest ones.
+/// It is shorter than the interval at which the operator reconciles unchanged objects, so that a missed change is noticed.
+pub const PATIENCE: Duration = Duration::from_mins(5);
 
 /// Limits of the pause between two attempts of [`eventually`].
 const SHORTEST_PAUSE: Duration = Duration::from_millis(50);

@@ -14,8 +14,7 @@ use testbed::ProcessGroup;
 use testbed::binaries::ETCD;
 
 use super::access;
-
-const PATIENCE: Duration = Duration::from_mins(2);
+use crate::installation::PATIENCE;
 const SIZE: usize = 3;
 const NAMES: [&str; SIZE] = ["m-0", "m-1", "m-2"];
 
