@@ -114,10 +114,16 @@ fn fresh_namespace(world: &World) -> String {
     world.namespace.replace("any-", "new-")
 }
 
+/// Creates a namespace with the password that generated clusters name. The operator replaces no pod without it.
 async fn create_namespace(requests: &Requests, name: &str) {
     let namespace = json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": name } });
-    let (code, answer) = requests.create("/api/v1/namespaces", &namespace).await;
-    assert_eq!(code, 201, "{answer}");
+    let password =
+        json!({ "metadata": { "name": "password" }, "stringData": { "pg": "theUsersOwnPassword" } });
+    let secrets = format!("/api/v1/namespaces/{name}/secrets");
+    for (at, object) in [("/api/v1/namespaces", namespace), (secrets.as_str(), password)] {
+        let (code, answer) = requests.create(at, &object).await;
+        assert_eq!(code, 201, "{answer}");
+    }
 }
 
 /// Runs a round. Returns its report, and its remaining namespaces.
