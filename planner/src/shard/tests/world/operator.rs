@@ -135,11 +135,14 @@ impl World {
             let outcome = self.take(action);
             self.memory.note(action, outcome, shard.now);
         }
-        for departure in decision.departures.iter().filter(|_| !self.refuses_departures) {
+        let departures = if self.refuses_departures { &[] } else { &decision.departures[..] };
+        for departure in departures {
             let (Departure::Gone(pod) | Departure::Ended(pod)) = departure;
             let slot = slot_of(pod);
             assert!(!self.works(slot), "{pod} departs although it works");
-            self.cohort.remove(&slot);
+            if self.cohort.remove(&slot) {
+                self.end_promises();
+            }
             self.registered.retain(|other| *other != slot || matches!(departure, Departure::Ended(_)));
         }
         for (index, set) in
