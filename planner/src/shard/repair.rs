@@ -32,16 +32,38 @@ const RESTART_AGAIN: Duration = Duration::from_mins(10);
 const REWIND_AGAIN: Duration = Duration::from_mins(5);
 /// Time for which everything else must be healthy before a volume is deleted.
 const RECREATE_AFTER: Duration = Duration::from_mins(5);
+/// Longest time for which poolers that are too busy to answer do not restart that countdown.
+const MAX_DOUBT: Duration = Duration::from_secs(30);
 
 /// The instances that do not follow, and the remedies that were tried.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Losses {
     /// By the uid of the pod.
     absences: BTreeMap<String, Absence>,
-    /// Uid of the pod whose volume would be deleted next, and since when.
-    candidate: Option<(String, Moment)>,
+    candidate: Option<Candidate>,
     /// The recent restarts, by the name of the pod.
     restarted: BTreeMap<String, Moment>,
+}
+
+/// The instance whose volume would be deleted next.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Candidate {
+    /// Uid of its pod.
+    uid: String,
+    since: Moment,
+    /// Moment of the last observation that allowed the deletion.
+    confirmed: Moment,
+}
+
+impl Candidate {
+    /// True if an observation that does not confirm it only lacks facts. The pooler of a lost instance is often slow,
+    /// because it tries to start PostgreSQL again and again.
+    fn is_only_doubted(&self, shard: &ShardState) -> bool {
+        let roles = &shard.roles;
+        shard.now.since(self.confirmed) < MAX_DOUBT
+            && (!roles.unseen.is_empty() || roles.members.values().any(|member| member.unsure))
+            && shard.pods.iter().all(|pod| !pod.terminating && (pod.serving || pod.uid == self.uid))
+    }
 }
 
 /// An instance that does not follow.
@@ -99,7 +121,7 @@ impl Losses {
     }
 
     pub(super) fn is_recreation_due(&self, now: Moment) -> bool {
-        self.candidate.as_ref().is_some_and(|(_, since)| now.since(*since) >= RECREATE_AFTER)
+        self.candidate.as_ref().is_some_and(|candidate| now.since(candidate.since) >= RECREATE_AFTER)
     }
 
     /// The instances that have not followed for a while.
@@ -143,10 +165,15 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
             && absence.rewound.is_some_and(|at| now.since(at) >= LOST_AFTER)
             && may_go(shard, &pod.name, Purpose::Recreate).is_ok()
     };
-    let candidate = losses.lost(shard).filter(is_beyond_rewind).map(|(pod, _)| pod.uid.clone());
-    if losses.candidate.as_ref().map(|(uid, _)| uid) != candidate.as_ref() {
-        losses.candidate = candidate.map(|uid| (uid, now));
-    }
+    let confirmed = losses.lost(shard).filter(is_beyond_rewind).map(|(pod, _)| pod.uid.clone());
+    let known = losses.candidate.take();
+    losses.candidate = match confirmed {
+        Some(uid) => {
+            let since = known.filter(|known| known.uid == uid).map_or(now, |known| known.since);
+            Some(Candidate { uid, since, confirmed: now })
+        }
+        None => known.filter(|known| known.is_only_doubted(shard)),
+    };
 }
 
 /// Proposes a remedy, if an instance needs one.
@@ -164,8 +191,9 @@ pub(super) fn propose(shard: &ShardState, ShardMemory { losses, .. }: &ShardMemo
     if !lost.ready && may_restart(lost, Purpose::Restart) {
         return Some(Action::end(lost, Cause::Silent));
     }
-    if losses.candidate.is_some() {
-        return match shard.backups.restorable.clone().filter(|_| losses.is_recreation_due(shard.now))? {
+    if let Some(candidate) = &losses.candidate {
+        let is_due = candidate.confirmed == shard.now && losses.is_recreation_due(shard.now);
+        return match shard.backups.restorable.clone().filter(|_| is_due)? {
             Ok(()) => Some(Action::Recreate { pod, uid: lost.uid.clone() }),
             Err(why) => Some(Action::KeepVolume { pod, why }),
         };

@@ -182,3 +182,43 @@ fn one_bad_observation_restarts_the_countdown_for_a_volume() {
         assert_eq!(passes.during(421..730), "721: recreate a-0");
     }
 }
+
+#[test]
+fn a_short_doubt_only_delays_the_deletion_of_a_volume() {
+    const BUSY: Change = |shard| (shard.member("b-0").unsure, shard.member("b-0").streaming) = (true, false);
+    let cases: [(&str, Change, u64, &str); 5] = [
+        ("a pooler is busy", BUSY, 20, "430: recreate a-0"),
+        (
+            "a pooler is silent",
+            |shard| shard.roles.unseen.push("pooler a-0".to_owned()),
+            20,
+            "430: recreate a-0",
+        ),
+        (
+            "a copy is not proven",
+            |shard| (shard.member("b-0").unsure, shard.member("b-0").in_cohort) = (true, false),
+            20,
+            "430: recreate a-0",
+        ),
+        ("it is busy for long", BUSY, 40, "750: recreate a-0"),
+        (
+            "its probe fails too",
+            |shard| {
+                BUSY(shard);
+                shard.named("b-0").serving = false;
+            },
+            20,
+            "730: recreate a-0",
+        ),
+    ];
+    for (why, doubt, seconds, expected) in cases {
+        let mut passes = recreatable(|_| {});
+        assert_eq!(passes.during(0..410), "60: rewind a-0");
+        let sound = passes.shard.clone();
+        doubt(&mut passes.shard);
+        assert_eq!(passes.during(410..410 + seconds), "", "{why}");
+        passes.shard = sound;
+        let actions = passes.during(410 + seconds..760);
+        assert_eq!(actions.split(", ").next(), Some(expected), "{why}");
+    }
+}
