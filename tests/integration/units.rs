@@ -143,8 +143,24 @@ async fn stored_databases_that_share_gateways_are_reported_and_can_be_separated(
         (uids(&namespace, "pods", gateways).await, uids(&namespace, "pods", &staying).await);
     let volumes = uids(&namespace, "pvc", "multigres.com/database").await;
 
+    // The new orchestrators start only after everything else has come to rest.
+    let no_pods = json!({
+        "apiVersion": "v1", "kind": "LimitRange", "metadata": { "name": "no-pods" },
+        "spec": { "limits": [{ "type": "Pod", "max": { "cpu": "1m" } }] },
+    });
+    namespace.apply(&no_pods.to_string()).await.unwrap();
     let separate = two_databases().replace("  databases:\n", "  databases:\n    defaultDatabase: app\n");
     namespace.apply(&separate).await.unwrap();
+    let waits = || async {
+        namespace
+            .must(&["get", "multishards", "-o", "json"])
+            .await
+            .contains("one of its orchestrators")
+            .then_some(())
+    };
+    eventually("the instances wait for an orchestrator", waits).await.unwrap();
+    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+    namespace.must(&["delete", "limitrange", "no-pods"]).await;
     let is_separate = |cluster: &Value| condition(cluster, "SharedGateways").is_none();
     namespace.until("multigrescluster", "small", "the gateways serve one database", is_separate).await;
     converged(&namespace, "small").await;

@@ -51,8 +51,10 @@ pub async fn report(
     });
     let shown = decision.proven_roles.as_ref().unwrap_or(roles);
     let (serving, following) = (serving(shown), following(shown, &expected));
-    // Without a topology client, there is nothing to poll.
-    let polls = roles.has_poolers() || restore.trouble.is_some();
+    // Without poolers, there is nothing to poll. But the root to which instances move has none yet, and no watch of
+    // the shard reports its orchestrators.
+    let is_moving = matches!(decision.rollout_wait, Some(Wait::Move(..)));
+    let polls = roles.has_poolers() || is_moving || restore.trouble.is_some();
     let troubles = [
         locked_out(&shard.spec, roles, &expected),
         failed_check(shard, cx, roles),
