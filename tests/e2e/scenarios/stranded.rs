@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant, SystemTime};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, bail};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use kube::api::{Api, ListParams};
@@ -28,6 +28,8 @@ use crate::report::Report;
 pub const NAMESPACE: &str = "stranded";
 /// Longest time until writes are served again. The operator acts after one minute.
 const BOUND: Duration = Duration::from_mins(2);
+/// Sometimes the orchestrators elect another primary before the operator acts. The fault is then caused again.
+const ATTEMPTS: usize = 4;
 const RECRUIT: &str = "/consensus.MultiPoolerConsensus/Recruit";
 /// The gRPC port of a pooler.
 const GRPC: u16 = 16001;
@@ -93,12 +95,28 @@ pub async fn a_stranded_standby_follows_again(bench: &mut Bench) -> anyhow::Resu
 }
 
 /// All standbys are recruited for an election that never ends. No standby then acknowledges writes, and the
-/// orchestrators elect no other leader, because they can reach the old one. The operator evicts the old leader.
+/// orchestrators usually elect no other leader, because they can reach the old one. The operator evicts the old leader.
 pub async fn a_primary_with_only_stranded_standbys_is_replaced(bench: &mut Bench) -> anyhow::Result<()> {
     let (node, report) = (&bench.node, &bench.report);
     let (client, manifest) = (node.client(), two_cells().within(NAMESPACE));
     idle::apply_and_wait(node, report, &manifest).await?;
-    let Consensus { leader, number: rule, .. } = idle::until_led(&client, &manifest, "").await?;
+    let events = ["-n", NAMESPACE, "get", "events", "--output=jsonpath={.items[*].reason}"];
+    for _ in 0..ATTEMPTS {
+        strand_all(node, report, &manifest).await?;
+        let events = node.kubectl().must(events).await?;
+        idle::until_ready(&client, &manifest).await?;
+        if ["PodEvicted", "PodDeleted", "StandbyFreed"].iter().any(|reason| events.contains(reason)) {
+            return delete_namespace(node, NAMESPACE).await;
+        }
+        report.note("the orchestrators were faster than the operator");
+    }
+    bail!("the operator did nothing")
+}
+
+/// Recruits all standbys, and waits until writes are served again.
+async fn strand_all(node: &Node, report: &Report, manifest: &Manifest) -> anyhow::Result<()> {
+    let client = node.client();
+    let Consensus { leader, number: rule, .. } = idle::until_led(&client, manifest, "").await?;
     let poolers = format!("{}={}", labels::COMPONENT, labels::Component::MultiPooler.as_str());
     let pods = Api::<Pod>::namespaced(client.clone(), NAMESPACE);
     let pods = pods.list(&ListParams::default().labels(&poolers)).await?;
@@ -106,21 +124,16 @@ pub async fn a_primary_with_only_stranded_standbys_is_replaced(bench: &mut Bench
         pods.iter().map(ResourceExt::name_any).filter(|pod| Some(pod) != leader.as_ref()).collect();
     let [one, other] = &standbys[..] else { bail!("these are to follow {leader:?}: {standbys:?}") };
     tokio::try_join!(
-        recruit(node, report, &manifest, one, rule),
-        recruit(node, report, &manifest, other, rule)
+        recruit(node, report, manifest, one, rule),
+        recruit(node, report, manifest, other, rule)
     )?;
 
     let stranded = Instant::now();
-    let served = timeout(BOUND, idle::until_served(&client, &manifest, rule)).await;
+    let served = timeout(BOUND, idle::until_served(&client, manifest, rule)).await;
     let served = served.with_context(|| format!("no writes are served after {BOUND:?}"))??;
     report.time("From standbys that follow nobody to served writes", stranded.elapsed());
     report.note(&format!("leads: {} → {}", leader.unwrap_or_default(), served.leader.unwrap_or_default()));
-    let events = ["-n", NAMESPACE, "get", "events", "--output=jsonpath={.items[*].reason}"];
-    let events = node.kubectl().must(events).await?;
-    let freed = ["PodEvicted", "PodDeleted", "StandbyFreed"].iter().any(|reason| events.contains(reason));
-    ensure!(freed, "the operator did nothing");
-    idle::until_ready(&client, &manifest).await?;
-    delete_namespace(node, NAMESPACE).await
+    Ok(())
 }
 
 /// Makes a pooler promise an orchestrator that does not exist to follow no leader of the current term. A primary
