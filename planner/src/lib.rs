@@ -7,7 +7,6 @@ pub mod logins;
 pub mod password;
 pub mod roles;
 pub mod shard;
-pub mod succession;
 
 mod moment;
 mod reason;

@@ -16,7 +16,6 @@ mod readiness;
 mod shard_map;
 mod status;
 mod superuser;
-mod task;
 
 use std::sync::Arc;
 

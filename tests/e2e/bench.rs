@@ -26,8 +26,6 @@ use crate::scenarios::upgrade::{earlier_build, output};
 pub const OPERATOR: &str = env!("CARGO_BIN_EXE_multigres-operator");
 pub const OPERATOR_NAMESPACE: &str = "multigres-system";
 pub const OPERATOR_IMAGE: &str = "localhost/multigres/multigres-operator:dev";
-/// Keeps the primary where a scenario has left it.
-pub const STAYS: &str = "primaryPreference: {afterSeconds: 86400}";
 /// Heading of the bench's start in the report.
 const TITLE: &str = "A node and the operator";
 
@@ -208,9 +206,7 @@ pub fn two_cells() -> Manifest {
         namespace: "multigres",
         cluster: "two-cells",
         database: "users_db",
-        text: text
-            .replace(claim, limited)
-            .replace("        pools:\n", &format!("        {STAYS}\n        pools:\n")),
+        text: text.replace(claim, limited),
         password: None,
     }
 }

@@ -18,7 +18,6 @@ mod exits;
 mod idle;
 mod journal;
 mod metrics;
-mod patients;
 mod report;
 mod reviews;
 mod scenarios;

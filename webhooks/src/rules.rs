@@ -29,7 +29,6 @@ mod parameters;
 mod pools;
 mod postgres_sizes;
 mod postgres_version;
-mod primaries;
 mod priorities;
 mod quorum;
 mod removal;
@@ -42,7 +41,6 @@ mod schedules;
 mod shared_gateways;
 mod standalone;
 mod standby_limits;
-mod statement_timeouts;
 mod storage;
 pub mod text;
 mod topology;
@@ -126,8 +124,6 @@ pub const RULES: &[Rule] = &[
     default_database::C32,
     units::C33,
     topology::C34,
-    primaries::C35,
-    statement_timeouts::C36,
     immutable::U01,
     topology_moves::U02,
     immutable::U03,
@@ -145,7 +141,6 @@ pub const RULES: &[Rule] = &[
     default_database::U16,
     shared_gateways::U17,
     units::U18,
-    primaries::U19,
     standalone::K03,
     standalone::K04,
     shared_gateways::K07,
