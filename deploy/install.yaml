@@ -875,6 +875,15 @@ spec:
                               description: The gateway, through which PostgreSQL clients connect.
                               nullable: true
                               properties:
+                                drainSeconds:
+                                  description: |-
+                                    Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
+                                    `workloadRevision` 6.
+                                  format: int32
+                                  maximum: 3600.0
+                                  minimum: 0.0
+                                  nullable: true
+                                  type: integer
                                 image:
                                   description: "Image of multigateway. Default: `cells.multiGatewayImage`."
                                   maxLength: 512
@@ -952,6 +961,14 @@ spec:
                                       nullable: true
                                       type: string
                                   type: object
+                                statementTimeout:
+                                  description: |-
+                                    Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`, and `30s`
+                                    before `workloadRevision` 6.
+                                  maxLength: 16
+                                  minLength: 1
+                                  nullable: true
+                                  type: string
                                 tls:
                                   description: TLS for PostgreSQL clients.
                                   nullable: true
@@ -1937,6 +1954,17 @@ spec:
                                   nullable: true
                                   type: array
                               type: object
+                            directAccess:
+                              description: Connections to PostgreSQL itself, for dumps, replication and bulk loads.
+                              nullable: true
+                              properties:
+                                enabled:
+                                  description: |-
+                                    Adds the address of the instances to the connection Secrets, and lets the clients of the gateways connect to
+                                    it. If the gateways have a certificate, the instances restart to get it. Default: false.
+                                  nullable: true
+                                  type: boolean
+                              type: object
                             durabilityPolicy:
                               description: "Copies of a commit that are needed before it is acknowledged. Default: `AT_LEAST_2`. Cannot be changed."
                               enum:
@@ -2091,9 +2119,7 @@ spec:
                                     maxLength: 63
                                     type: string
                                   primary:
-                                    description: |-
-                                      The pool in which the primary should run. Set it in exactly one entry. Multigres v0.1.0 may still elect an
-                                      instance of another pool.
+                                    description: The pool in which the primary should run. Set it in exactly one entry. See `primaryPreference`.
                                     nullable: true
                                     properties:
                                       dataVolumeClaimTemplate:
@@ -3553,6 +3579,32 @@ spec:
                                   nullable: true
                                   type: string
                               type: object
+                            primaryPreference:
+                              description: |-
+                                The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the
+                                `primary` pool of the short form.
+                              nullable: true
+                              properties:
+                                afterSeconds:
+                                  description: "Seconds for which the shard must be healthy first. They double with each move within a day. Default: 300."
+                                  format: int32
+                                  maximum: 86400.0
+                                  minimum: 10.0
+                                  nullable: true
+                                  type: integer
+                                cells:
+                                  description: The preferred cells.
+                                  items:
+                                    type: string
+                                  maxItems: 20
+                                  type: array
+                                pools:
+                                  description: The preferred pools. Without cells and pools, the `primary` pool of the short form is preferred.
+                                  items:
+                                    type: string
+                                  maxItems: 20
+                                  type: array
+                              type: object
                             replaceLostInstances:
                               description: |-
                                 Deletes the data volume of an instance that can no longer follow the primary, and restores a new one from
@@ -4481,8 +4533,8 @@ spec:
                                               type: string
                                             type:
                                               description: |-
-                                                `replica`: its instances can become the primary. `readOnly`: they should not, but Multigres v0.1.0 may still
-                                                elect one.
+                                                `replica`: its instances can become the primary. `readOnly`: they only serve reads, and do not count for
+                                                commits. Before `workloadRevision` 6, they may still be elected.
                                               enum:
                                               - replica
                                               - readOnly
@@ -6102,6 +6154,29 @@ spec:
                 format: date-time
                 nullable: true
                 type: string
+              switchover:
+                description: Moves the primary of one shard, without a failed statement. `kubectl multigres switchover` sets this.
+                nullable: true
+                properties:
+                  at:
+                    description: The current time. The request is carried out once, within five minutes.
+                    format: date-time
+                    type: string
+                  from:
+                    description: The pod of the primary. Nothing happens if another pod is the primary by now.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  to:
+                    description: "The pod that is to become the primary. Default: the operator chooses one."
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    type: string
+                required:
+                - at
+                - from
+                type: object
               tls:
                 description: Encryption of the connections within the cluster.
                 nullable: true
@@ -10004,6 +10079,15 @@ spec:
               multiGateway:
                 description: The gateway, through which PostgreSQL clients connect.
                 properties:
+                  drainSeconds:
+                    description: |-
+                      Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
+                      `workloadRevision` 6.
+                    format: int32
+                    maximum: 3600.0
+                    minimum: 0.0
+                    nullable: true
+                    type: integer
                   image:
                     description: Image of multigateway.
                     maxLength: 512
@@ -10077,6 +10161,14 @@ spec:
                         nullable: true
                         type: string
                     type: object
+                  statementTimeout:
+                    description: |-
+                      Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`, and `30s`
+                      before `workloadRevision` 6.
+                    maxLength: 16
+                    minLength: 1
+                    nullable: true
+                    type: string
                   tls:
                     description: TLS for PostgreSQL clients.
                     nullable: true
@@ -10900,6 +10992,12 @@ spec:
                     nullable: true
                     type: integer
                 type: object
+              readersCell:
+                description: The cell whose `readOnly` pools the port for reads prefers. Without it, the gateway does not see such pools.
+                maxLength: 63
+                minLength: 1
+                nullable: true
+                type: string
               serviceAccountName:
                 description: Service account of the pods.
                 maxLength: 253
@@ -11524,6 +11622,29 @@ spec:
                 required:
                 - host
                 - port
+                type: object
+              directAccess:
+                description: If present, clients may connect to PostgreSQL itself.
+                nullable: true
+                properties:
+                  tls:
+                    description: TLS for PostgreSQL clients.
+                    nullable: true
+                    properties:
+                      secretRef:
+                        description: Secret with keys `tls.crt` and `tls.key`. Clients must then use TLS.
+                        properties:
+                          name:
+                            description: Name of the object.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    required:
+                    - secretRef
+                    type: object
                 type: object
               durabilityPolicy:
                 description: Copies of a commit that are needed before it is acknowledged. Multigres reads it when the shard is bootstrapped.
@@ -12549,9 +12670,7 @@ spec:
                       - image
                       type: object
                     primaryPreferred:
-                      description: |-
-                        Prefers this pool for the primary. Multigres v0.1.0 does not support that; the status shows where the primary
-                        is.
+                      description: Prefers this pool for the primary, unless `primaryPreference` names others.
                       type: boolean
                     replicas:
                       description: Number of instances.
@@ -12567,8 +12686,8 @@ spec:
                       type: string
                     type:
                       description: |-
-                        `replica`: its instances can become the primary. `readOnly`: they should not, but Multigres v0.1.0 may still
-                        elect one.
+                        `replica`: its instances can become the primary. `readOnly`: they only serve reads, and do not count for
+                        commits. Before `workloadRevision` 6, they may still be elected.
                       enum:
                       - replica
                       - readOnly
@@ -12614,6 +12733,32 @@ spec:
                     type: object
                 required:
                 - image
+                type: object
+              primaryPreference:
+                description: |-
+                  The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the
+                  `primary` pool of the short form.
+                nullable: true
+                properties:
+                  afterSeconds:
+                    description: "Seconds for which the shard must be healthy first. They double with each move within a day. Default: 300."
+                    format: int32
+                    maximum: 86400.0
+                    minimum: 10.0
+                    nullable: true
+                    type: integer
+                  cells:
+                    description: The preferred cells.
+                    items:
+                      type: string
+                    maxItems: 20
+                    type: array
+                  pools:
+                    description: The preferred pools. Without cells and pools, the `primary` pool of the short form is preferred.
+                    items:
+                      type: string
+                    maxItems: 20
+                    type: array
                 type: object
               replaceLostInstances:
                 description: |-
@@ -12756,6 +12901,29 @@ spec:
                 x-kubernetes-validations:
                 - message: shard cannot be changed
                   rule: self == oldSelf
+              switchover:
+                description: A request to move the primary.
+                nullable: true
+                properties:
+                  at:
+                    description: The current time. The request is carried out once, within five minutes.
+                    format: date-time
+                    type: string
+                  from:
+                    description: The pod of the primary. Nothing happens if another pod is the primary by now.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  to:
+                    description: "The pod that is to become the primary. Default: the operator chooses one."
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    type: string
+                required:
+                - at
+                - from
+                type: object
               tableGroup:
                 description: Name of the table group.
                 maxLength: 25
@@ -13012,6 +13180,24 @@ spec:
                 - "False"
                 - Unknown
                 type: string
+              switchover:
+                description: The state of `spec.switchover`.
+                nullable: true
+                properties:
+                  at:
+                    description: The time in the request.
+                    format: date-time
+                    type: string
+                  ended:
+                    description: True if the operator no longer works on it.
+                    type: boolean
+                  message:
+                    description: Its result, or the reason why it waits.
+                    type: string
+                required:
+                - at
+                - message
+                type: object
             type: object
         required:
         - spec

@@ -23,6 +23,11 @@ pub enum EventReason {
     Resumed,
     /// The pod of a primary is terminating, and an orchestrator was asked to elect another one.
     FailoverTriggered,
+    /// The primary hands over to a standby, while statements wait. The message has the reason.
+    HandoverStarted,
+    /// A handover failed. If the primary had stopped, the orchestrators elect one. After three failures, a rollout evicts
+    /// the primary instead.
+    HandoverFailed,
     /// Another instance became the primary.
     PrimaryChanged,
     /// An instance was rewound to the primary, which it did not follow.

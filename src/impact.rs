@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{self, Children};
-use multigres_crds::revision::FIRST;
+use multigres_crds::revision::{FIRST, Feature};
 use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, Retention, RetentionPolicy, StringMap};
 use multigres_webhooks::knowledge::impact::Impact;
 use multigres_webhooks::knowledge::lookup::Lookup;
@@ -31,11 +31,13 @@ const READABLE: usize = 8;
 const MAX_VALUE: usize = 16;
 
 /// Arguments of containers, each with the setting from which it comes.
-const SETTINGS: [(&str, &str); 4] = [
+const SETTINGS: [(&str, &str); 6] = [
     ("--watch-targets=", "databases"),
     ("--topo-global-server-addresses=", "globalTopoServer.external"),
     ("--topo-etcd-tls-ca=", "globalTopoServer.external.tls"),
     ("--pg-tls-cert-file=", "multiGateway.tls"),
+    ("--statement-timeout=", "statementTimeout"),
+    ("--cell=", "readOnly pools"),
 ];
 /// Names of fields that say nothing without the field above them.
 const INNER_FIELDS: [&str; 3] = ["name", "key", "items"];
@@ -83,7 +85,11 @@ impl ImpactCalculator {
     /// All consequences, in any order.
     fn all(&self, old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Vec<Consequence> {
         let Changes { before, after, served } = Changes::between(old, new, lookup);
-        let reasons = Reasons { revision: revision(old, new), parameters: parameters(&before, &after) };
+        let reasons = Reasons {
+            revision: revision(old, new),
+            parameters: parameters(&before, &after),
+            pairs: pairs(&after),
+        };
         // The volumes of a removed part follow the policy with which it was created.
         let policy = before.shards.first().map(|shard| shard.spec.persistent_volume_claim_retention_policy);
         let of_etcd =
@@ -120,6 +126,17 @@ struct Reasons {
     revision: Option<String>,
     /// Changed parameters of PostgreSQL.
     parameters: BTreeMap<ShardName, String>,
+    /// See [`pairs`].
+    pairs: BTreeSet<String>,
+}
+
+/// Names of the StatefulSets of voters whose shard has only two, and is rolled out nevertheless.
+fn pairs(children: &Children) -> BTreeSet<String> {
+    let shards = children.shards.iter().map(|shard| &shard.spec).filter(|shard| {
+        shard.pods.has(Feature::PairRollouts)
+            && shard.voting_pools().map(|pool| pool.replicas).sum::<i32>() == 2
+    });
+    shards.flat_map(|shard| shard.voting_pools().map(|pool| shard.names().pool(&pool.name))).collect()
 }
 
 /// Describes for each shard the first parameter of PostgreSQL that changes, and counts the others.
@@ -155,6 +172,7 @@ fn parameter_change(old: &StringMap, new: &StringMap) -> Option<String> {
 /// Limits the list to the most disruptive consequences, and counts the others.
 fn readable(mut consequences: Vec<Consequence>) -> Vec<String> {
     consequences.sort();
+    consequences.dedup();
     let more = consequences.len().saturating_sub(READABLE);
     let mut lines: Vec<String> = consequences.into_iter().take(READABLE).map(|(_, line)| line).collect();
     if more > 0 {
@@ -240,6 +258,10 @@ fn restarts(before: &Parts, after: &Parts, reasons: &Reasons) -> Vec<Consequence
             *moves.entry(shard).or_default() += pods;
         } else if let Some(shard) = part.shard() {
             shards.entry(shard).or_insert_with(|| (0, reason())).0 += pods;
+            if reasons.pairs.contains(&new.name) {
+                let line = format!("{shard}: writes wait while one of its two voters restarts");
+                lines.push((Disruption::InstancesRestarted, line));
+            }
         } else {
             let pods = restart(pods, if after.is_deployment() { "" } else { " one at a time" });
             lines.push((Disruption::Restarted, format!("{part}: {pods} ({})", reason())));

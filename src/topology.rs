@@ -14,12 +14,14 @@ mod cohort;
 mod credentials;
 mod error;
 mod etcd;
+mod handover;
 mod members;
 pub mod merge;
 mod orch;
 mod owner;
 mod poolers;
 mod prefix;
+mod readers;
 mod registered;
 mod repair;
 mod roles;
@@ -40,6 +42,7 @@ pub use client::Client;
 pub use credentials::{ClientCredentials, ComponentTls};
 pub use error::Error;
 pub use etcd::Etcd;
+pub use handover::HandoverOrder;
 pub use members::EtcdState;
 pub use merge::MalformedMessage;
 pub use multigres_planner::backup::{Expiry, StoredBackup};
@@ -170,6 +173,27 @@ pub trait Topology: Send + Sync + 'static {
         _pooler: &Id,
     ) -> Result<(), Error> {
         Err(Error::Absent)
+    }
+
+    /// Makes a reader follow the primary.
+    async fn point_reader(
+        &self,
+        _global: &Access,
+        _shard: &MultiShardSpec,
+        _reader: &Id,
+    ) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    /// Makes a standby the primary. Returns its pod, or the reason why this failed. Dropping the future leaves the
+    /// shard without a primary until its orchestrators elect one.
+    async fn hand_over(
+        &self,
+        _global: &Access,
+        _shard: &MultiShardSpec,
+        _order: &HandoverOrder,
+    ) -> Result<String, String> {
+        Err(Error::Absent.to_string())
     }
 
     /// The backups of a shard, oldest first, as reported by an instance that follows the primary.

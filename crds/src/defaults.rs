@@ -25,6 +25,11 @@ pub const GATEWAY_REPLICAS: i32 = 2;
 /// Number of instances of a pool.
 pub const POOL_REPLICAS: i32 = 1;
 
+/// Seconds for which a terminating gateway waits for its sessions.
+pub const DRAIN_SECONDS: i32 = 60;
+/// Seconds for which a shard must be healthy before its primary moves to a preferred pool.
+pub const FAILBACK_SECONDS: i32 = 300;
+
 /// Size of etcd's volumes.
 pub const ETCD_STORAGE: &str = "10Gi";
 /// Size of a shard's backup volume.

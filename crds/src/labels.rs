@@ -28,6 +28,8 @@ pub const POOL: &str = "multigres.com/pool";
 pub const POOL_TYPE: &str = "multigres.com/pool-type";
 /// Label of pods and their workloads: `"true"` if they belong to a shard with a topology root of its own.
 pub const UNIT: &str = "multigres.com/unit";
+/// Label of pods and their workloads: `"true"` if the terminating pod of a primary waits for a handover.
+pub const AWAITS_HANDOVER: &str = "multigres.com/awaits-handover";
 /// Label: name of the role whose connection settings a Secret contains.
 pub const ROLE: &str = "multigres.com/role";
 /// Label: name of the schedule that created a backup.

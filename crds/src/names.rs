@@ -335,6 +335,19 @@ impl PoolBase {
     }
 }
 
+/// The topology root of readers and their gateways, below that of their shard. Orchestrators do not look there.
+pub fn readers_root(root: &str) -> String {
+    format!("{root}/_readers")
+}
+
+/// Ending of the cells in that root which only have readers. No other cell has capital letters.
+pub const READERS: &str = "-RO";
+
+/// The cell in which the readers of a cell register.
+pub fn readers_cell(cell: &str) -> String {
+    format!("{cell}{READERS}")
+}
+
 /// Name of an instance's pod, and of the Service whose address stays the same when the pod is replaced.
 pub fn instance(stateful_set: &str, ordinal: i32) -> String {
     [stateful_set, "-", &ordinal.to_string()].concat()

@@ -3,7 +3,7 @@
 /// Revision of clusters that do not set one.
 pub const FIRST: i32 = 1;
 /// Newest revision, which new clusters get.
-pub const NEWEST: i32 = REVISION_5;
+pub const NEWEST: i32 = REVISION_6;
 
 /// The revisions after the first. [`Feature::since`] says what each adds.
 pub const REVISION_2: i32 = 2;
@@ -13,6 +13,8 @@ pub const REVISION_3: i32 = 3;
 pub const REVISION_4: i32 = 4;
 /// See [`REVISION_2`].
 pub const REVISION_5: i32 = 5;
+/// See [`REVISION_2`].
+pub const REVISION_6: i32 = 6;
 
 /// A property of the pod templates that older revisions lack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +46,16 @@ pub enum Feature {
     MonitorRole,
     /// The instances of a new shard start only if its bucket can be used.
     BucketCheck,
+    /// Gateways hold statements during each handover, and the terminating pod of a primary waits for one.
+    Handovers,
+    /// A shard with two voters is rolled out, although its writes wait meanwhile.
+    PairRollouts,
+    /// The orchestrators do not see the instances of `readOnly` pools.
+    Readers,
+    /// The primary returns to the `primary` pool of the short form.
+    Failback,
+    /// Gateways limit no statement, and wait for their sessions before they end.
+    PatientGateways,
 }
 
 impl Feature {
@@ -57,6 +69,9 @@ impl Feature {
             Self::StandbyBackups | Self::Retention | Self::LocalPgctld | Self::ParameterFile => REVISION_3,
             Self::ReadPort | Self::ElectionTime | Self::PasswordReload | Self::MonitorRole => REVISION_4,
             Self::BucketCheck => REVISION_5,
+            Self::Handovers | Self::PairRollouts | Self::Readers | Self::Failback | Self::PatientGateways => {
+                REVISION_6
+            }
         }
     }
 

@@ -7,6 +7,7 @@ pub mod logins;
 pub mod password;
 pub mod roles;
 pub mod shard;
+pub mod succession;
 
 mod moment;
 mod reason;

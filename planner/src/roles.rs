@@ -21,6 +21,8 @@ pub struct Roles {
     pub initialized: Truth,
     /// The registered poolers, by pod.
     pub members: BTreeMap<String, PoolerState>,
+    /// Registrations whose pod now has another one, because its pool has become `readOnly` or the reverse.
+    pub former: Vec<PoolerId>,
     /// Topologies, cells and poolers that did not answer, sorted.
     pub unseen: Vec<String>,
 }
@@ -33,6 +35,10 @@ pub struct PoolerState {
     pub id: PoolerId,
     /// The role. None if the pooler did not answer, or could not read the rule in its PostgreSQL.
     pub role: Option<Role>,
+    /// True if it is a reader, which the orchestrators do not see.
+    pub is_reader: bool,
+    /// True if it is a reader that was not told about the current primary.
+    pub is_astray: bool,
     /// True if it streams from the primary.
     pub streaming: bool,
     /// Position up to which a standby has replayed WAL. Empty if unknown.
@@ -107,19 +113,24 @@ impl Roles {
         !(self.members.is_empty() && self.unseen.is_empty())
     }
 
-    /// True if the pooler of a pod has joined: it is the primary, or a standby that streams and is in the primary's
-    /// cohort. A replaced pod must have joined before the next one is replaced.
+    /// True if the pooler of a pod has joined: it is the primary, or a standby that streams and is a reader or in
+    /// the primary's cohort. A replaced pod must have joined before the next one is replaced.
     pub fn has_joined(&self, pod: &str) -> bool {
         self.members.get(pod).is_some_and(|member| {
             member.role == Some(Role::Primary)
-                || (member.role.is_some() && member.streaming && member.in_cohort)
+                || (member.role.is_some() && member.streaming && (member.in_cohort || member.is_reader))
         })
     }
 
-    /// Number of poolers that have joined. None if this is unknown, because none of the answering poolers has
+    /// True if the pooler of a pod is a reader.
+    pub fn is_reader(&self, pod: &str) -> bool {
+        self.members.get(pod).is_some_and(|member| member.is_reader)
+    }
+
+    /// Number of voters that have joined. None if this is unknown, because none of the answering poolers has
     /// joined, and others do not answer.
     pub fn joined(&self) -> Option<usize> {
-        let joined = self.members.keys().filter(|pod| self.has_joined(pod)).count();
+        let joined = self.members.keys().filter(|pod| self.has_joined(pod) && !self.is_reader(pod)).count();
         (joined > 0 || self.unseen.is_empty()).then_some(joined)
     }
 

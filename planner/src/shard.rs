@@ -1,16 +1,18 @@
 //! The arbiter of a shard: [`decide`] gets one [`ShardState`] and one [`ShardMemory`], and returns at most one
 //! [`Action`].
 //!
-//! `recover`, `cohort`, `repair`, `password`, `rollout` and `backup` only propose actions. Each asks [`may_go`] before
-//! it proposes to disrupt an instance.
+//! `recover`, `handover`, `readers`, `cohort`, `repair`, `password`, `rollout` and `backup` only propose actions. Each
+//! asks [`may_go`] before it proposes to disrupt an instance.
 
 mod action;
 mod backup;
 mod cohort;
 mod decide;
+mod handover;
 mod memory;
 mod password;
 mod proven;
+mod readers;
 mod recover;
 mod repair;
 mod rollout;
@@ -24,6 +26,7 @@ pub use action::{Action, Cause, Outcome};
 pub use backup::{Activity, BackupRequest, BackupStep, BackupTask, Backups, ROLLOUT_TIMEOUT};
 pub use cohort::Departure;
 pub use decide::{Decision, decide};
+pub use handover::{Answer, Handovers};
 pub use memory::ShardMemory;
 pub use safety::{Purpose, may_go};
 pub use state::{Growth, NewRoot, Outdated, Password, Pod, Pool, ShardState};

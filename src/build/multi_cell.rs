@@ -1,27 +1,35 @@
 //! Builds the objects of a `MultiCell`: multigateway, to which PostgreSQL clients connect.
 
-use k8s_openapi::api::core::v1::{Container, Lifecycle, LifecycleHandler, Service, ServiceSpec, SleepAction};
+use k8s_openapi::api::core::v1::{Container, Service, ServiceSpec};
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
-use multigres_crds::defaults;
 use multigres_crds::labels::Labels;
 use multigres_crds::resolve::reads_port;
-use multigres_crds::v1alpha1::{MultiCell, ServiceType};
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec, ServiceType};
+use multigres_crds::{defaults, names};
 
 use super::container::{ComponentContainer, port, with_read_only_root};
 use super::object::{deployment, metadata, service, service_port, unless_empty};
 use super::observability::with_metrics;
 use super::pod::{Pod, annotate, renewed};
 use super::ports::{GATEWAY_GRPC, GATEWAY_HTTP, GATEWAY_POSTGRES, GATEWAY_REPLICA};
-use super::{Build, Environment, Manifest, internal_tls, network_policy, topology, volume};
+use super::{Build, Environment, Manifest, internal_tls, network_policy, pre_stop, topology, volume};
 
 /// Name of the port for reads from standbys.
 pub const READS: &str = "postgres-ro";
 
 const TLS: &str = "tls";
 const TLS_PATH: &str = "/etc/multigres/tls";
-/// Seconds for which a terminating gateway still accepts connections, until its address is removed from the Service.
-const DEREGISTRATION_SECONDS: i64 = 5;
+/// By default, a gateway holds statements for 10 s and once in a minute, and releases them one at a time.
+const BUFFER: [&str; 4] = [
+    "--buffer-window=25s",
+    "--buffer-max-failover-duration=60s",
+    "--buffer-min-time-between-failovers=0s",
+    "--buffer-drain-concurrency=16",
+];
+/// Other standbys replace a reader that is 10 s behind. One that is 30 s behind gets no reads at all.
+const LAG: [&str; 2] = ["--low-replication-lag-ms=10000", "--high-replication-lag-tolerance-ms=30000"];
 
 impl Build for MultiCell {
     fn build(&self, env: &Environment) -> Vec<Manifest> {
@@ -29,19 +37,38 @@ impl Build for MultiCell {
         let labels = spec.labels();
         let metadata = metadata(spec.gateway_name(), &self.namespace().unwrap_or_default(), labels.object());
         let mut template = pod(self, &labels).template();
+        if let Some(grace) =
+            template.spec.as_mut().and_then(|pod| pod.termination_grace_period_seconds.as_mut())
+        {
+            *grace += i64::from(drain_seconds(spec));
+        }
         let certificate = self.status.as_ref().and_then(|status| status.certificate.as_ref());
         annotate(&mut template, renewed::CERTIFICATE, certificate.and_then(|secret| secret.renewed.as_ref()));
         let certificate = self.status.as_ref().and_then(|status| status.internal_certificate.as_ref());
         internal_tls::annotate_renewal(&mut template, certificate);
         let deployment =
             deployment(metadata.clone(), spec.multi_gateway.replicas, labels.selector(), template);
-        let has_reads = reads_port(&spec.multi_gateway.service).is_some();
-        let ports = [GATEWAY_POSTGRES].into_iter().chain(has_reads.then_some(GATEWAY_REPLICA)).collect();
-        let policy =
-            network_policy::gateway_policy(metadata.clone(), &labels, &spec.cluster, &spec.pods, env, ports);
+        let policy = network_policy::clients_policy(
+            metadata.clone(),
+            &labels,
+            &spec.cluster,
+            &spec.pods,
+            env,
+            client_ports(spec),
+        );
         let service = gateway_service(self, metadata, &labels);
         policy.into_iter().chain([Manifest::new(&service), Manifest::new(&deployment)]).collect()
     }
+}
+
+fn client_ports(spec: &MultiCellSpec) -> Vec<i32> {
+    let reads = reads_port(&spec.multi_gateway.service).map(|_| GATEWAY_REPLICA);
+    [GATEWAY_POSTGRES].into_iter().chain(reads).collect()
+}
+
+fn drain_seconds(spec: &MultiCellSpec) -> i32 {
+    let default = if spec.pods.has(Feature::PatientGateways) { defaults::DRAIN_SECONDS } else { 0 };
+    spec.multi_gateway.drain_seconds.unwrap_or(default)
 }
 
 fn gateway_service(cell: &MultiCell, metadata: ObjectMeta, labels: &Labels) -> Service {
@@ -87,13 +114,27 @@ fn pod<'a>(cell: &'a MultiCell, labels: &'a Labels) -> Pod<'a> {
 fn gateway(cell: &MultiCell) -> Container {
     let spec = &cell.spec;
     let gateway = &spec.multi_gateway;
+    // A gateway prefers the standbys of the cell that it claims to be in.
+    let (home, global) = match &spec.readers_cell {
+        Some(cell) => (names::readers_cell(cell), topology::of_readers(&spec.global_topology)),
+        None => (spec.cell.clone(), spec.global_topology.clone()),
+    };
     let mut args = vec![
-        format!("--cell={}", spec.cell),
+        format!("--cell={home}"),
         "--service-id=$(POD_NAME)".to_owned(),
         format!("--pg-port={GATEWAY_POSTGRES}"),
         // During a failover, queries wait instead of failing.
         "--buffer-enabled=true".to_owned(),
     ];
+    if spec.pods.has(Feature::Handovers) {
+        args.extend(BUFFER.map(str::to_owned));
+    }
+    if spec.readers_cell.is_some() {
+        args.extend(LAG.map(str::to_owned));
+    }
+    let timeout =
+        gateway.statement_timeout.as_deref().or(spec.pods.has(Feature::PatientGateways).then_some("0s"));
+    args.extend(timeout.map(|timeout| format!("--statement-timeout={timeout}")));
     if gateway.tls.is_some() {
         args.push(format!("--pg-tls-cert-file={TLS_PATH}/tls.crt"));
         args.push(format!("--pg-tls-key-file={TLS_PATH}/tls.key"));
@@ -107,7 +148,7 @@ fn gateway(cell: &MultiCell) -> Container {
         name: "multigateway",
         image: &gateway.image,
         resources: &gateway.resources,
-        topology: &spec.global_topology,
+        topology: &global,
         http: GATEWAY_HTTP,
         grpc: GATEWAY_GRPC,
         hostname: "$(POD_IP)",
@@ -120,11 +161,7 @@ fn gateway(cell: &MultiCell) -> Container {
     if gateway.tls.is_some() {
         container.volume_mounts.get_or_insert_default().push(volume::mount_read_only(TLS, TLS_PATH));
     }
-    let sleep = LifecycleHandler {
-        sleep: Some(SleepAction { seconds: DEREGISTRATION_SECONDS }),
-        ..LifecycleHandler::default()
-    };
-    let lifecycle = Some(Lifecycle { pre_stop: Some(sleep), ..Lifecycle::default() });
+    let lifecycle = Some(pre_stop::gateway(&client_ports(spec), drain_seconds(spec)));
     let namespace = cell.namespace().unwrap_or_default();
     let container = Container { lifecycle, ..container };
     internal_tls::server_and_client(container, &spec.pods, &spec.cluster, &namespace)

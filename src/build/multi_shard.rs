@@ -7,6 +7,7 @@ use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, MultiShardStatus, ShardPool};
 
 use super::object::{
@@ -25,8 +26,12 @@ impl Build for MultiShard {
         let shard = ShardBuilder::of(self);
         let instances = self.spec.pools.iter().map(|pool| pool.replicas).sum();
         let metadata = shard.metadata(shard.names().name());
-        let policy =
-            network_policy::policy(metadata, &shard.labels, &self.spec.cluster, &self.spec.pods, env);
+        let (cluster, pods) = (&self.spec.cluster, &self.spec.pods);
+        let policy = if self.spec.direct_access.is_some() {
+            network_policy::clients_policy(metadata, &shard.labels, cluster, pods, env, vec![POSTGRES])
+        } else {
+            network_policy::policy(metadata, &shard.labels, cluster, pods, env)
+        };
         let mut manifests: Vec<Manifest> = policy.into_iter().collect();
         manifests.push(Manifest::new(&shard.configuration()));
         manifests.extend(shard_map::config_map(self));
@@ -110,7 +115,7 @@ struct PoolBuilder<'a> {
     spec: &'a ShardPool,
     /// Labels for selectors. They contain only names, because the selector of a StatefulSet cannot change.
     identity: Labels,
-    /// The labels of `identity`, and those that may change: the cell and the type of the pool, and if the shard is a unit.
+    /// The labels of `identity`, and those that may change, such as the cell and the type of the pool.
     labels: Labels,
 }
 
@@ -120,6 +125,8 @@ impl<'a> PoolBuilder<'a> {
         let labels =
             identity.clone().with(labels::CELL, &spec.cell).with(labels::POOL_TYPE, spec.type_.as_str());
         let labels = if shard.spec.unit { labels.with(labels::UNIT, "true") } else { labels };
+        let awaits_handover = shard.spec.pods.has(Feature::Handovers);
+        let labels = if awaits_handover { labels.with(labels::AWAITS_HANDOVER, "true") } else { labels };
         Self { shard, spec, identity, labels }
     }
 

@@ -32,8 +32,8 @@ pub fn policy(
     with_ingress(metadata, labels, vec![from_cluster(cluster, env)], pods)
 }
 
-/// The policy for gateways, which also accept clients on some ports.
-pub fn gateway_policy(
+/// The policy for gateways, and for instances with direct access. They also accept clients on some ports.
+pub fn clients_policy(
     metadata: ObjectMeta,
     labels: &Labels,
     cluster: &str,

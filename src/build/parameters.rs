@@ -9,6 +9,8 @@ use multigres_crds::resolve::log_sizes;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 
+use super::direct;
+
 /// Mount path of a shard's ConfigMap.
 pub const CONFIGURATION_PATH: &str = "/etc/pgctld";
 const FILE: &str = "postgresql.conf";
@@ -21,12 +23,16 @@ const RUN: [&str; 4] = ["sh", "-c", r#"export PATH="$0:$PATH"; exec "$@""#, CONF
 /// Since then, all of them do, because the retained data of a deleted database may need higher limits than
 /// Multigres sets.
 pub fn are_included(shard: &MultiShardSpec) -> bool {
-    shard.pods.has(Feature::ParameterFile) || !shard.parameters.is_empty()
+    shard.pods.has(Feature::ParameterFile) || !shard.parameters.is_empty() || shard.certificate().is_some()
 }
 
 /// Files for the ConfigMap of a shard.
 pub fn files(shard: &MultiShardSpec) -> Vec<(&'static str, String)> {
-    if are_included(shard) { included(&shard.parameters).into() } else { Vec::new() }
+    if !are_included(shard) {
+        return Vec::new();
+    }
+    let [file, (name, script)] = included(&shard.parameters);
+    vec![file, (name, if shard.certificate().is_some() { direct::with_tls(&script) } else { script })]
 }
 
 fn included(parameters: &StringMap) -> [(&'static str, String); 2] {

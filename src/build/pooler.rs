@@ -1,7 +1,6 @@
 //! The pod of a pool: PostgreSQL, managed by pgctld, and multipooler.
 
 use k8s_openapi::api::core::v1::{Container, EnvVar, PodTemplateSpec, Probe, Volume, VolumeMount};
-use multigres_crds::defaults;
 use multigres_crds::labels::Labels;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::MAX_CONNECTIONS;
@@ -9,6 +8,7 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
     MultiShardSpec, ResolvedContainer, S3Backup, SecretKeyReference, ShardPool, StringMap,
 };
+use multigres_crds::{defaults, names};
 use multigres_planner::logins::MONITOR;
 use sha2::{Digest, Sha256};
 
@@ -23,7 +23,8 @@ use super::ports::{
     EXPORTER_METRICS, PGBACKREST, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP, POSTGRES,
 };
 use super::{
-    Environment, bucket_check, hang, internal_tls, own_image, pgbackrest, pgpass, recovery, topology, volume,
+    Environment, bucket_check, direct, hang, internal_tls, own_image, pgbackrest, pgpass, pre_stop, recovery,
+    topology, volume,
 };
 
 /// Mount path of a shard's backup volume, which is also the `path` in the topology's Database record.
@@ -147,6 +148,7 @@ impl<'a> Pooler<'a> {
         let mut mounts = self.shared_mounts();
         mounts.push(volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH));
         mounts.push(volume::mount(SHARED_MEMORY, "/dev/shm"));
+        mounts.extend(direct::mount(self.shard));
         let mut ports = vec![
             port("postgres", POSTGRES),
             port("pgctld-http", PGCTLD_HTTP),
@@ -176,7 +178,7 @@ impl<'a> Pooler<'a> {
     /// The liveness probe of pgctld. It also updates the password file, and reloads the certificates of pgBackRest.
     fn pgctld_liveness(&self) -> Probe {
         let port = POSTGRES.to_string();
-        let mut probe = if self.shard.pods.has(Feature::HangProbes) {
+        let mut probe = if self.shard.pods.has(Feature::HangProbes) || self.shard.certificate().is_some() {
             hang::postgresql(SOCKET_DIR, &port, PGDATA)
         } else {
             with_liveness_interval(http_get("/live", PGCTLD_HTTP))
@@ -187,6 +189,9 @@ impl<'a> Pooler<'a> {
         if self.shard.is_backed_up_by_standbys() {
             probe = pgbackrest::reloading(probe, own_image::pgbackrest_server(self.pool));
         }
+        if self.shard.certificate().is_some() {
+            probe = direct::reloading(probe);
+        }
         probe
     }
 
@@ -196,8 +201,13 @@ impl<'a> Pooler<'a> {
         // changes.
         let hostname = format!("$(POD_NAME).{}.svc.{}", self.namespace, self.env.cluster_domain);
         let connections = MAX_CONNECTIONS.among(&self.shard.parameters) - OTHER_CONNECTIONS;
+        let (cell, topology) = if self.shard.has_readers_in(self.pool) {
+            (names::readers_cell(&self.pool.cell), topology::of_readers(&self.shard.global_topology))
+        } else {
+            (self.pool.cell.clone(), self.shard.global_topology.clone())
+        };
         let mut args = vec![
-            format!("--cell={}", self.pool.cell),
+            format!("--cell={cell}"),
             format!("--database={}", self.shard.database),
             format!("--table-group={}", in_multigres.table_group),
             format!("--shard={}", in_multigres.shard),
@@ -217,7 +227,7 @@ impl<'a> Pooler<'a> {
             name: "multipooler",
             image: &self.pool.multi_pooler.image,
             resources: &self.pool.multi_pooler.resources,
-            topology: &self.shard.global_topology,
+            topology: &topology,
             http: POOLER_HTTP,
             grpc: POOLER_GRPC,
             hostname: &hostname,
@@ -226,6 +236,9 @@ impl<'a> Pooler<'a> {
         let mut container = multipooler.container();
         if self.shard.pods.has(Feature::HangProbes) {
             container.liveness_probe = Some(hang::pooler(POOLER_HTTP));
+        }
+        if self.shard.pods.has(Feature::Handovers) {
+            container.lifecycle = Some(pre_stop::pooler(POSTGRES, PGDATA));
         }
         let env = container.env.get_or_insert_default();
         env.extend(self.shared_env());
@@ -307,6 +320,7 @@ impl<'a> Pooler<'a> {
             volumes.push(volume::optional_secret_key(MONITOR_PASSWORD, &password, "password"));
         }
         volumes.extend(own_image::volume(self.pool));
+        volumes.extend(direct::volume(self.shard));
         volumes.extend(topology::volumes(&self.shard.global_topology));
         volumes.extend(internal_tls::volume(&self.shard.pods));
         volumes

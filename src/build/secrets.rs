@@ -13,7 +13,7 @@ use multigres_crds::v1alpha1::{DatabaseRecord, MultiShard};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::object::metadata;
-use super::{Manifest, Ownership};
+use super::{Manifest, Ownership, direct};
 
 const USERNAME: &str = "postgres";
 /// Key of the URI for reads from standbys.
@@ -33,7 +33,8 @@ pub fn password(shard: &MultiShard, password: &str) -> Manifest {
 /// creates one.
 pub fn connection(shard: &MultiShard, record: &DatabaseRecord, password: Option<&str>) -> Manifest {
     let name = shard.spec.published_as().connection();
-    let data = connection_data(&shard.spec.database, record, password);
+    let mut data = connection_data(&shard.spec.database, record, password);
+    data.extend(direct_data(shard, record, USERNAME, password).into_iter().flatten());
     secret(shard, name, data).owned(Ownership::Dependent)
 }
 
@@ -45,7 +46,8 @@ pub fn role_connection(
     password: Option<&str>,
 ) -> Manifest {
     let name = shard.spec.published_as().role_connection(role);
-    let data = role_data(&shard.spec.database, record, role, password);
+    let mut data = role_data(&shard.spec.database, record, role, password);
+    data.extend(direct_data(shard, record, role, password).into_iter().flatten());
     let data = data.into_iter().map(|(key, value)| (key.to_owned(), value.into_bytes()));
     let mut secret = object(shard, name, data.collect());
     secret.metadata.labels.get_or_insert_default().insert(labels::ROLE.to_owned(), role.to_owned());
@@ -63,10 +65,8 @@ fn role_data(
 ) -> BTreeMap<&'static str, String> {
     let DatabaseRecord { host, port, reads_port, .. } = record;
     let sslmode = sslmode(record);
-    let encoded = password.map(|password| utf8_percent_encode(password, NON_ALPHANUMERIC).to_string());
-    let login = encoded.as_ref().map_or_else(|| role.to_owned(), |password| format!("{role}:{password}"));
-    let of_jdbc = encoded.map(|password| format!("&password={password}")).unwrap_or_default();
-    let uri = |port: i32| format!("postgresql://{login}@{host}:{port}/{database}?sslmode={sslmode}");
+    let login = Login { role, password, database, sslmode };
+    let uri = |port: i32| login.uri(&format!("{host}:{port}"));
     let mut data = BTreeMap::from([
         ("type", "postgresql".to_owned()),
         ("host", host.clone()),
@@ -75,10 +75,7 @@ fn role_data(
         ("username", role.to_owned()),
         ("sslmode", sslmode.to_owned()),
         ("uri", uri(*port)),
-        (
-            "jdbcUri",
-            format!("jdbc:postgresql://{host}:{port}/{database}?user={role}{of_jdbc}&sslmode={sslmode}"),
-        ),
+        ("jdbcUri", login.jdbc_uri(&format!("{host}:{port}"))),
     ]);
     data.extend(reads_port.map(|port| (READS, uri(port))));
     if let Some(password) = password {
@@ -87,6 +84,47 @@ fn role_data(
         data.insert("password", password.to_owned());
     }
     data
+}
+
+/// The URIs with which drivers try all instances until they find the primary. None without direct access.
+fn direct_data(
+    shard: &MultiShard,
+    record: &DatabaseRecord,
+    role: &str,
+    password: Option<&str>,
+) -> Option<[(&'static str, String); 2]> {
+    let hosts = direct::hosts(shard)?;
+    let login = Login { role, password, database: &shard.spec.database, sslmode: sslmode(record) };
+    Some([
+        ("uri_direct", login.uri(&hosts) + "&target_session_attrs=read-write"),
+        ("jdbcUriDirect", login.jdbc_uri(&hosts) + "&targetServerType=primary"),
+    ])
+}
+
+/// The parts of a URI except its hosts.
+struct Login<'a> {
+    role: &'a str,
+    password: Option<&'a str>,
+    database: &'a str,
+    sslmode: &'a str,
+}
+
+impl Login<'_> {
+    fn uri(&self, hosts: &str) -> String {
+        let Self { role, database, sslmode, .. } = self;
+        format!("postgresql://{role}{}@{hosts}/{database}?sslmode={sslmode}", self.password_after(":"))
+    }
+
+    fn jdbc_uri(&self, hosts: &str) -> String {
+        let Self { role, database, sslmode, .. } = self;
+        let password = self.password_after("&password=");
+        format!("jdbc:postgresql://{hosts}/{database}?user={role}{password}&sslmode={sslmode}")
+    }
+
+    fn password_after(&self, prefix: &str) -> String {
+        let encoded = self.password.map(|password| utf8_percent_encode(password, NON_ALPHANUMERIC));
+        encoded.map(|password| format!("{prefix}{password}")).unwrap_or_default()
+    }
 }
 
 /// `sslmode` of clients. With `prefer`, they would also accept an unencrypted connection.
@@ -113,10 +151,8 @@ pub fn connection_data(
     password: Option<&str>,
 ) -> BTreeMap<&'static str, String> {
     let DatabaseRecord { host, port, reads_port, .. } = record;
-    let encoded = password.map(|password| utf8_percent_encode(password, NON_ALPHANUMERIC));
-    let login = encoded.map_or_else(|| USERNAME.to_owned(), |password| format!("{USERNAME}:{password}"));
-    let sslmode = sslmode(record);
-    let uri = |port: i32| format!("postgresql://{login}@{host}:{port}/{database}?sslmode={sslmode}");
+    let login = Login { role: USERNAME, password, database, sslmode: sslmode(record) };
+    let uri = |port: i32| login.uri(&format!("{host}:{port}"));
     let mut data = BTreeMap::from([
         ("host", host.clone()),
         ("port", port.to_string()),

@@ -1,6 +1,7 @@
 //! Arguments, volumes and mounts with which a component connects to the topology.
 
 use k8s_openapi::api::core::v1::{Volume, VolumeMount};
+use multigres_crds::names;
 use multigres_crds::v1alpha1::{TopologyReference, TopologyTls};
 
 use super::volume;
@@ -9,6 +10,11 @@ const CA: &str = "topology-ca";
 const CLIENT: &str = "topology-client";
 const CA_PATH: &str = "/etc/multigres/topology/ca";
 const CLIENT_PATH: &str = "/etc/multigres/topology/client";
+
+/// The topology in which readers register, and in which gateways find them together with all other instances.
+pub fn of_readers(global: &TopologyReference) -> TopologyReference {
+    TopologyReference { root_path: names::readers_root(&global.root_path), ..global.clone() }
+}
 
 /// Arguments of every component that reads the topology.
 pub fn args(topology: &TopologyReference) -> Vec<String> {

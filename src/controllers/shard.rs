@@ -16,6 +16,7 @@ mod readiness;
 mod shard_map;
 mod status;
 mod superuser;
+mod task;
 
 use std::sync::Arc;
 

@@ -7,6 +7,7 @@ use k8s_openapi::jiff::Timestamp;
 use serde_json::Value;
 
 use super::placement::PodPlacement;
+use crate::build::renewed;
 
 /// The containers that serve: the first one runs PostgreSQL, and clients and standbys connect through the second.
 /// Other containers, such as an exporter or an injected sidecar, may fail without affecting clients.
@@ -42,6 +43,8 @@ pub struct Instance {
     pub images: BTreeMap<String, String>,
     /// Containers whose image was changed after the pod was created.
     pub edited: BTreeSet<String>,
+    /// Version of the password Secret for which the pod was created.
+    pub password_version: Option<String>,
     /// The check that keeps the pod from starting.
     pub failed_check: Option<FailedCheck>,
 }
@@ -85,6 +88,7 @@ impl Instance {
             failed_check: failed_check(pod, &images),
             images,
             edited: edited(pod),
+            password_version: pod["metadata"]["annotations"][renewed::PASSWORD].as_str().map(str::to_owned),
         }
     }
 }

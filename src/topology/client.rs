@@ -7,12 +7,14 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::join_all;
+use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, Truth};
 use prost::Message;
 
 use super::cohort::CohortLeader;
 use super::desired::{CELL, DATABASE, cell_key, database_key, desired_cell, desired_database, pooler_key};
 use super::etcd::Etcd;
+use super::handover::{Handover, HandoverOrder};
 use super::merge::{MalformedMessage, WireFields, merge};
 use super::proto::etcd::KeyValue;
 use super::proto::multigres::{Cell, Id, MultiPooler, Status, StatusResponse};
@@ -20,7 +22,7 @@ use super::registered::Registered;
 use super::roles::{ObservedPooler, cohort_leader, roles};
 use super::{
     ATTEMPTS, Access, BackupOrder, Error, EtcdState, Expiry, MemberChange, RecordWrite, Roles, StoredBackup,
-    Topology, backups, orch, poolers, prefix, repair, root, sql,
+    Topology, backups, orch, poolers, prefix, readers, repair, root, sql,
 };
 
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
@@ -99,14 +101,25 @@ impl Access {
     }
 
     async fn cell(&self, name: &str) -> Result<Self, Error> {
-        let key = cell_key(&self.root, name);
+        let root = if name.ends_with(names::READERS) { self.of_readers().root } else { self.root.clone() };
+        let key = cell_key(&root, name);
         let found = self.etcd()?.get(&key).await?;
         let found = found.ok_or_else(|| Error::NotRegistered { what: format!("cell {name}") })?;
         Ok(self.of_cell(&decode(&found)?))
     }
 
-    async fn cells(&self) -> Result<Vec<Cell>, Error> {
+    pub(super) async fn cells(&self) -> Result<Vec<Cell>, Error> {
         self.list("cells", "/Cell").await
+    }
+
+    /// The cells of this root, and those of its readers.
+    async fn all_cells(&self) -> Result<Vec<Cell>, Error> {
+        let readers = self.of_readers();
+        let (cells, below) = tokio::try_join!(self.cells(), readers.cells())?;
+        Ok(cells
+            .into_iter()
+            .chain(below.into_iter().filter(|cell| cell.name.ends_with(names::READERS)))
+            .collect())
     }
 
     /// The tenant's poolers in a cell.
@@ -160,7 +173,7 @@ async fn observe_roles(global: &Access, shard: &MultiShardSpec) -> Roles {
 /// Asks every cell for its registered poolers of the shard, and these for their status. Also returns the names of
 /// cells and poolers that did not answer. Cells without a pool are included, because they may still have the primary.
 async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> (Vec<ObservedPooler>, Vec<String>) {
-    let cells = match global.cells().await {
+    let cells = match global.all_cells().await {
         Ok(cells) => cells,
         Err(error) => {
             tracing::debug!(%error, "the cells are not known");
@@ -223,6 +236,23 @@ async fn rewind(global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<
     repair::rewind(lost.record(), leader.pooler).await
 }
 
+/// Makes a reader follow the current primary.
+async fn point_reader(global: &Access, shard: &MultiShardSpec, reader: &Id) -> Result<(), Error> {
+    let (poolers, _) = observe_poolers(global, shard).await;
+    leader_of(&poolers)?.lead(&global.pooler(reader).await?).await
+}
+
+async fn hand_over(global: &Access, shard: &MultiShardSpec, order: &HandoverOrder) -> Result<String, String> {
+    let (poolers, _) = observe_poolers(global, shard).await;
+    Handover::of(&poolers, order)?;
+    let primary = leader_of(&poolers).map_err(|error| error.to_string())?.pooler;
+    if let Err(error) = sql::execute(primary, "checkpoint".to_owned(), order.checkpoint).await {
+        tracing::warn!(%error, "the handover begins without a checkpoint");
+    }
+    let (poolers, _) = observe_poolers(global, shard).await;
+    Handover::of(&poolers, order)?.carry_out(shard.durability_policy).await
+}
+
 fn leader_of(poolers: &[ObservedPooler]) -> Result<CohortLeader<'_>, Error> {
     cohort_leader(poolers).ok_or_else(|| Error::NotRegistered { what: "a leader of the shard".to_owned() })
 }
@@ -282,7 +312,11 @@ impl Topology for Client {
 
     async fn ensure_database(&self, global: &Access, shard: &MultiShardSpec) -> Result<RecordWrite, Error> {
         match Record::of_database(global, shard) {
-            Some(record) => record.ensure(global).await,
+            Some(record) => {
+                let written = record.ensure(global).await?;
+                readers::ensure(global, shard).await?;
+                Ok(written)
+            }
             None => Ok(RecordWrite::Unchanged),
         }
     }
@@ -293,7 +327,10 @@ impl Topology for Client {
 
     async fn remove_database(&self, global: &Access, shard: &MultiShardSpec) -> Result<(), Error> {
         match Record::of_database(global, shard) {
-            Some(record) => record.remove(global).await,
+            Some(record) => {
+                readers::remove(global, shard).await?;
+                record.remove(global).await
+            }
             None => Ok(()),
         }
     }
@@ -354,6 +391,19 @@ impl Topology for Client {
 
     async fn rewind_pooler(&self, global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {
         rewind(global, shard, pooler).await
+    }
+
+    async fn point_reader(&self, global: &Access, shard: &MultiShardSpec, reader: &Id) -> Result<(), Error> {
+        point_reader(global, shard, reader).await
+    }
+
+    async fn hand_over(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        order: &HandoverOrder,
+    ) -> Result<String, String> {
+        hand_over(global, shard, order).await
     }
 
     async fn backups(&self, global: &Access, shard: &MultiShardSpec) -> Result<Vec<StoredBackup>, Error> {

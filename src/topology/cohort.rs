@@ -5,16 +5,20 @@
 
 use super::Error;
 use super::proto::multigres::{
-    CohortUpdateOperation, Id, MultiPooler, ShardRule, UpdateConsensusRuleRequest,
-    UpdateConsensusRuleResponse,
+    CohortUpdateOperation, Id, MultiPooler, PoolerAddress, SetTermPrimaryRequest, SetTermPrimaryResponse,
+    ShardRule, UpdateConsensusRuleRequest, UpdateConsensusRuleResponse,
 };
 use super::registered::Registered;
+use super::repair::REWIND;
 
 /// Names of the method in v0.1.0 and in later versions.
 const UPDATE_CONSENSUS_RULE: [&str; 2] = [
     "/consensus.MultiPoolerConsensus/UpdateConsensusRule",
     "/consensus.MultipoolerConsensus/UpdateConsensusRule",
 ];
+
+/// Only v0.1.0 has this method.
+const SET_TERM_PRIMARY: &str = "/consensus.MultiPoolerConsensus/SetTermPrimary";
 
 /// The primary of a shard, and its consensus rule.
 #[derive(Clone, Copy, Debug)]
@@ -26,6 +30,19 @@ pub struct CohortLeader<'a> {
 }
 
 impl CohortLeader<'_> {
+    /// The address from which standbys stream.
+    pub fn address(&self) -> PoolerAddress {
+        let postgres_port = self.pooler.port_map.get("postgres").copied().unwrap_or_default();
+        PoolerAddress { id: self.pooler.id.clone(), host: self.pooler.hostname.clone(), postgres_port }
+    }
+
+    /// Makes a pooler follow this primary. One that was a primary rewinds its instance first.
+    pub async fn lead(&self, pooler: &Registered<MultiPooler>) -> Result<(), Error> {
+        let request = SetTermPrimaryRequest { leader: Some(self.address()), rule: Some(self.rule.clone()) };
+        let SetTermPrimaryResponse {} = pooler.peer()?.call(SET_TERM_PRIMARY, request, REWIND).await?;
+        Ok(())
+    }
+
     /// Removes a pooler from the cohort. The primary refuses if its rule has changed since it was read.
     pub async fn remove(&self, member: &Id) -> Result<(), Error> {
         if !self.rule.cohort_members.contains(member) {

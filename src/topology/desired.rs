@@ -87,6 +87,7 @@ fn durability_policy(policy: Durability) -> DurabilityPolicy {
         quorum_type: QuorumType::from_str_name(policy.quorum_type()).unwrap_or_default().into(),
         required_count: Durability::COPIES,
         description: format!("At least {} {of} must acknowledge", Durability::COPIES),
+        ..DurabilityPolicy::default()
     }
 }
 

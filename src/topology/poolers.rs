@@ -1,11 +1,13 @@
 //! Poolers: their registrations, and the status that they report.
 
+use multigres_crds::names;
 use multigres_crds::v1alpha1::MultiShardSpec;
+use multigres_planner::succession::{Position, lsn};
 
 use super::Error;
 use super::proto::multigres::{
-    GetAuthCredentialsRequest, GetAuthCredentialsResponse, MultiPooler, PostgresAction, PostgresStatus,
-    Status, StatusRequest, StatusResponse,
+    ConsensusStatus, GetAuthCredentialsRequest, GetAuthCredentialsResponse, MultiPooler, PostgresAction,
+    PostgresStatus, Status, StatusRequest, StatusResponse,
 };
 use super::registered::Registered;
 
@@ -65,12 +67,26 @@ impl MultiPooler {
         self.shard_key.as_ref().map_or("", |shard| &shard.database)
     }
 
+    /// True if it is registered in a cell of readers.
+    pub fn is_reader(&self) -> bool {
+        self.id.as_ref().is_some_and(|id| id.cell.ends_with(names::READERS))
+    }
+
     /// True if the pooler belongs to this shard.
     pub fn is_of(&self, shard: &MultiShardSpec) -> bool {
         let shard = shard.in_multigres();
         self.shard_key.as_ref().is_some_and(|key| {
             key.database == shard.database && key.table_group == shard.table_group && key.shard == shard.shard
         })
+    }
+}
+
+impl ConsensusStatus {
+    /// The end of the instance's WAL.
+    pub fn position(&self) -> Option<Position> {
+        let position = self.current_position.as_ref()?;
+        let number = position.rule.as_ref()?.rule_number?;
+        Some(Position { rule: (number.coordinator_term, number.leader_subterm), lsn: lsn(&position.lsn)? })
     }
 }
 

@@ -11,7 +11,7 @@ const REWIND_TO_SOURCE: &str = "/consensus.MultiPoolerConsensus/RewindToSource";
 
 /// Longest duration of a rewind. It is long enough to compare any two data directories, because a pooler aborts a
 /// rewind when the caller stops waiting, and leaves unusable data behind.
-const REWIND: Duration = Duration::from_mins(30);
+pub const REWIND: Duration = Duration::from_mins(30);
 
 /// Makes a pooler discard the WAL that its primary does not have. PostgreSQL is stopped in the meantime, and only
 /// restarted if there is nothing to discard. Poolers of later versions, which rewind themselves, refuse the call as

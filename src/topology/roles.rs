@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use multigres_crds::v1alpha1::{DurabilityPolicy, Truth};
 use multigres_planner::roles::{HiddenFault, PoolerId, PoolerState, Role, Roles};
+use multigres_planner::succession::Position;
 
 use super::cohort::CohortLeader;
 use super::poolers::LoginFailure;
@@ -20,6 +21,12 @@ use super::registered::Registered;
 impl From<&PoolerId> for Id {
     fn from(PoolerId { cell, name }: &PoolerId) -> Self {
         Self { component: ComponentType::Multipooler.into(), cell: cell.clone(), name: name.clone() }
+    }
+}
+
+impl From<Id> for PoolerId {
+    fn from(Id { cell, name, .. }: Id) -> Self {
+        Self { cell, name }
     }
 }
 
@@ -100,9 +107,22 @@ impl ObservedPooler {
     }
 
     /// Position up to which a standby has replayed WAL. Empty if unknown.
-    fn replayed(&self) -> &str {
+    pub fn replayed(&self) -> &str {
         let replication = self.status().and_then(|status| status.replication_status.as_ref());
         replication.map_or("", |replication| &replication.last_replay_lsn)
+    }
+
+    /// The end of its WAL.
+    pub fn position(&self) -> Option<Position> {
+        self.answer.as_ref()?.consensus_status.as_ref()?.position()
+    }
+
+    /// The host that it is configured to follow. Empty if there is none.
+    fn source(&self) -> &str {
+        let replication = self.status().and_then(|status| status.replication_status.as_ref());
+        replication
+            .and_then(|replication| replication.primary_conn_info.as_ref())
+            .map_or("", |primary| &primary.host)
     }
 
     /// The term of the newest rule that PostgreSQL has written.
@@ -111,14 +131,14 @@ impl ObservedPooler {
     }
 
     /// The lowest term that it still accepts, as it has promised to an orchestrator.
-    fn promised(&self) -> Option<i64> {
-        let promise = self.answer.as_ref()?.consensus_status.as_ref()?.term_revocation?;
+    pub fn promised(&self) -> Option<i64> {
+        let promise = self.answer.as_ref()?.consensus_status.as_ref()?.term_revocation.as_ref()?;
         Some(promise.revoked_below_term)
     }
 
-    /// True if it has been part of the consensus with its current data.
+    /// True if it has been part of the consensus with its current data. A reader is never asked for a promise.
     fn is_member(&self) -> bool {
-        self.promised().is_some_and(|term| term > 0)
+        (self.record.is_reader() || self.promised().is_some_and(|term| term > 0))
             && self.status().is_some_and(|status| status.is_initialized && !status.is_being_filled())
     }
 
@@ -128,11 +148,9 @@ impl ObservedPooler {
         let leads = self.status().is_some_and(|status| {
             matches!(status.postgres_status(), PostgresStatus::Promoting | PostgresStatus::Primary)
         });
-        let replication = self.status().and_then(|status| status.replication_status.as_ref());
-        let primary = replication.and_then(|replication| replication.primary_conn_info.as_ref());
         self.promised().is_some_and(|term| term > leader_term)
             && !leads
-            && primary.is_none_or(|primary| primary.host.is_empty())
+            && self.source().is_empty()
             && !self.streams()
     }
 
@@ -168,7 +186,14 @@ pub fn roles(
     unseen: impl IntoIterator<Item = String>,
     durability: DurabilityPolicy,
 ) -> Roles {
-    let missing = poolers.iter().filter(|observed| observed.is_missing());
+    let is_former = |observed: &&ObservedPooler| {
+        let record = &observed.record;
+        let replaces = |other: &ObservedPooler| {
+            other.record.pod() == record.pod() && other.record.is_reader() != record.is_reader()
+        };
+        observed.answer.is_none() && poolers.iter().any(|other| other.answer.is_some() && replaces(other))
+    };
+    let missing = poolers.iter().filter(|observed| observed.is_missing() && !is_former(observed));
     let missing = missing.map(|observed| format!("pooler {}", observed.record.pod()));
     let mut unseen: Vec<String> = unseen.into_iter().chain(missing).collect();
     unseen.sort();
@@ -188,6 +213,7 @@ pub fn roles(
         serving_writes,
         initialized: initialized(poolers, &unseen),
         members: members(poolers, leader),
+        former: poolers.iter().filter(is_former).map(|observed| observed.id().into()).collect(),
         unseen,
     }
 }
@@ -245,13 +271,20 @@ fn term(number: RuleNumber) -> i64 {
 fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTreeMap<String, PoolerState> {
     let cohort = leader.and_then(ObservedPooler::rule).map_or(&[][..], |rule| &rule.cohort_members);
     let leader_term = leader.and_then(ObservedPooler::term);
+    let host = leader.map(|leader| leader.record.hostname.as_str());
     let leader = leader.map(ObservedPooler::id);
     let member = |observed: &ObservedPooler| {
         let id = observed.id();
         let role = if leader.as_ref() == Some(&id) { Role::Primary } else { Role::Standby };
+        let is_reader = observed.record.is_reader();
+        // A former primary passes WAL on, so a reader may stream although it follows the wrong instance.
+        let is_astray =
+            is_reader && observed.rule().is_some() && host.is_some_and(|host| host != observed.source());
         PoolerState {
             role: observed.rule().map(|_| role),
-            streaming: observed.streams(),
+            is_reader,
+            is_astray,
+            streaming: observed.streams() && !is_astray,
             replayed: observed.replayed().to_owned(),
             in_cohort: cohort.contains(&id),
             locked_out: observed.login_failure == Some(LoginFailure::WrongPassword),
@@ -260,7 +293,7 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
             has_taken_part: observed.is_member() && observed.term() <= leader_term,
             abandoned: role == Role::Standby && leader_term.is_some_and(|term| observed.is_abandoned(term)),
             unsure: observed.is_unsure(),
-            id: PoolerId { cell: id.cell, name: id.name },
+            id: id.into(),
         }
     };
     // Another cell may have an old registration with the name of a living pod. Sort the answering pooler last, so

@@ -46,6 +46,14 @@ pub async fn execute(
     run(primary, request, bound).await
 }
 
+/// True if a standby streams from a primary. This costs its pooler much less than its status.
+pub async fn streams(standby: &Registered<MultiPooler>) -> Result<bool, Error> {
+    let query = "select pg_catalog.count(*) from pg_catalog.pg_stat_wal_receiver \
+                 where status operator(pg_catalog.=) 'streaming'";
+    let request = ExecuteQueryRequest { query: query.to_owned(), target: None, options: None };
+    Ok(run(standby, request, BOUND).await?.as_deref() != Some("0"))
+}
+
 /// Lets a pooler open some connections while it can. A pooler reads the password of the superuser only when it starts.
 /// After a change, it has to work with its existing connections until it is restarted.
 pub async fn open_connections(pooler: &Registered<MultiPooler>) {

@@ -26,6 +26,8 @@ use crate::scenarios::upgrade::{earlier_build, output};
 pub const OPERATOR: &str = env!("CARGO_BIN_EXE_multigres-operator");
 pub const OPERATOR_NAMESPACE: &str = "multigres-system";
 pub const OPERATOR_IMAGE: &str = "localhost/multigres/multigres-operator:dev";
+/// Keeps the primary where a scenario has left it.
+pub const STAYS: &str = "primaryPreference: {afterSeconds: 86400}";
 /// Heading of the bench's start in the report.
 const TITLE: &str = "A node and the operator";
 
@@ -206,7 +208,9 @@ pub fn two_cells() -> Manifest {
         namespace: "multigres",
         cluster: "two-cells",
         database: "users_db",
-        text: text.replace(claim, limited),
+        text: text
+            .replace(claim, limited)
+            .replace("        pools:\n", &format!("        {STAYS}\n        pools:\n")),
         password: None,
     }
 }

@@ -355,11 +355,16 @@ impl Seen {
             && self.pods.iter().all(is_ready)
     }
 
-    /// True if the status names the actual leader, and all instances are in its cohort.
+    /// True if the status names the actual leader, and all instances except readers are in its cohort.
     fn agrees_with(&self, consensus: &Consensus) -> bool {
+        let pools = self
+            .shard()
+            .into_iter()
+            .flat_map(|shard| shard.spec.pools.iter().filter(|pool| shard.spec.has_readers_in(pool)));
+        let readers: usize = pools.map(|pool| usize::try_from(pool.replicas).unwrap_or(0)).sum();
         consensus.leader.is_some()
             && consensus.leader.as_deref() == self.primary()
-            && i32::try_from(consensus.members).ok() == Some(self.database().desired_instances)
+            && i32::try_from(consensus.members + readers).ok() == Some(self.database().desired_instances)
     }
 
     fn in_words(&self) -> String {

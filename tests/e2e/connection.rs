@@ -18,6 +18,8 @@ pub struct Connection {
     pub password: Option<String>,
     /// URI for reads from standbys.
     pub reads: Option<String>,
+    /// URI of the instances themselves.
+    pub direct: Option<String>,
 }
 
 impl Connection {
@@ -47,8 +49,8 @@ impl Connection {
         let secret = timeout(PATIENCE, find).await.context("the connection Secret is missing")??;
         let host = value(&secret, "host").context("the connection Secret names no host")?;
         let service = host.split('.').next().unwrap_or_default().to_owned();
-        let [password, reads] = ["password", "uri_ro"].map(|key| value(&secret, key));
-        Ok(Self { service, password, reads, host, secret: secret.name_any() })
+        let [password, reads, direct] = ["password", "uri_ro", "uri_direct"].map(|key| value(&secret, key));
+        Ok(Self { service, password, reads, direct, host, secret: secret.name_any() })
     }
 }
 

@@ -35,6 +35,7 @@ pub struct Gateway {
     password: Arc<Mutex<String>>,
     /// Verifies the certificate of the gateway. None for connections without TLS.
     verifier: Option<Verifier>,
+    connect_timeout: Duration,
 }
 
 /// A client that writes until it is dropped.
@@ -105,6 +106,11 @@ impl Journal {
     /// Uses this password for new sessions.
     pub fn use_password(&self, password: String) {
         *self.gateway.password.lock().unwrap_or_else(PoisonError::into_inner) = password;
+    }
+
+    /// The address and the login of the writes.
+    pub fn gateway(&self) -> Gateway {
+        self.gateway.clone()
     }
 
     /// Stops writing.
@@ -231,12 +237,25 @@ impl Gateway {
     pub fn new(port: u16, database: &str, password: String) -> Self {
         let password = Arc::new(Mutex::new(password));
         let database = database.to_owned();
-        Self { port, database, user: "postgres", table: "journal", password, verifier: None }
+        Self {
+            port,
+            database,
+            user: "postgres",
+            table: "journal",
+            password,
+            verifier: None,
+            connect_timeout: CONNECT_TIMEOUT,
+        }
     }
 
     /// Connects as another user, who has their own table.
     pub fn of(self, user: &'static str, table: &'static str) -> Self {
         Self { user, table, ..self }
+    }
+
+    /// Waits this long for a connection.
+    pub fn within(self, connect_timeout: Duration) -> Self {
+        Self { connect_timeout, ..self }
     }
 
     /// Connects only with TLS, if the certificate of the gateway is from this authority and contains this name.
@@ -281,8 +300,8 @@ impl Gateway {
                 }
             }
         };
-        let Ok(connected) = timeout(CONNECT_TIMEOUT, connect).await else {
-            bail!("no connection in {CONNECT_TIMEOUT:?}");
+        let Ok(connected) = timeout(self.connect_timeout, connect).await else {
+            bail!("no connection in {:?}", self.connect_timeout);
         };
         connected
     }
@@ -306,7 +325,7 @@ async fn execute(client: &Client, statement: &str) -> anyhow::Result<()> {
 }
 
 /// The server's error message, which the library's error omits.
-fn in_words(error: tokio_postgres::Error) -> anyhow::Error {
+pub fn in_words(error: tokio_postgres::Error) -> anyhow::Error {
     match error.as_db_error() {
         Some(error) => {
             let words: Vec<&str> = error.message().split_whitespace().collect();

@@ -18,6 +18,7 @@ mod exits;
 mod idle;
 mod journal;
 mod metrics;
+mod patients;
 mod report;
 mod reviews;
 mod scenarios;

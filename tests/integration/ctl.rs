@@ -253,7 +253,7 @@ async fn errors_about_wrong_arguments_suggest_valid_ones() {
     // Other tests have clusters of this name too.
     Person::of(&elsewhere).fails(&["status", "small"], "; there is one in namespace \"");
 
-    person.fails(&["switchover", "small", "--to", "a-0"], "\"a-0\" cannot be chosen: ");
+    person.fails(&["switchover", "small", "--to", "a-0"], "\"a-0\" cannot be chosen: use one of ");
 
     // The primary is unknown, because fake nodes run no databases.
     person.fails(&["psql", "small"], "no primary of database \"app\" is known");

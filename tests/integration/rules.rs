@@ -9,6 +9,7 @@ mod naming;
 mod offline;
 mod parameters;
 pub mod passed_on;
+mod primaries;
 pub mod reasons;
 mod shards;
 mod sharing;
@@ -71,6 +72,7 @@ fn creations() -> impl Iterator<Item = &'static Case> {
         .chain(sharing::CASES)
         .chain(parameters::CASES)
         .chain(units::CASES)
+        .chain(primaries::CASES)
 }
 
 pub fn sound() -> Value {

@@ -9,6 +9,7 @@ spec:
   paused: true
   deletionProtection: true
   workloadRevision: 1
+  switchover: {at: "2026-01-02T03:04:05Z", from: a-0, to: a-1}
   globalTopoServer:
     rootPath: /multigres/fields
     managedSpec:
@@ -73,6 +74,8 @@ spec:
           multiGateway:
             image: example.com/multigateway:v1
             service: {type: ClusterIP, reads: true}
+            statementTimeout: 1h30m
+            drainSeconds: 300
           placement: *placement
           topoServer:
             external:
@@ -107,6 +110,8 @@ spec:
       - name: short
         spec:
           replaceLostInstances: true
+          directAccess: {enabled: true}
+          primaryPreference: {cells: [zone-a], pools: [zone-a-primary], afterSeconds: 600}
           roles:
             - {name: app, access: owner}
             - {name: reports, access: readOnly, connectionLimit: 5, passwordSecretRef: {name: reports, key: password}}

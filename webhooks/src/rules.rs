@@ -29,6 +29,7 @@ mod parameters;
 mod pools;
 mod postgres_sizes;
 mod postgres_version;
+mod primaries;
 mod priorities;
 mod quorum;
 mod removal;
@@ -41,6 +42,7 @@ mod schedules;
 mod shared_gateways;
 mod standalone;
 mod standby_limits;
+mod statement_timeouts;
 mod storage;
 pub mod text;
 mod topology;
@@ -124,6 +126,8 @@ pub const RULES: &[Rule] = &[
     default_database::C32,
     units::C33,
     topology::C34,
+    primaries::C35,
+    statement_timeouts::C36,
     immutable::U01,
     topology_moves::U02,
     immutable::U03,
@@ -141,6 +145,7 @@ pub const RULES: &[Rule] = &[
     default_database::U16,
     shared_gateways::U17,
     units::U18,
+    primaries::U19,
     standalone::K03,
     standalone::K04,
     shared_gateways::K07,

@@ -5,11 +5,11 @@ use kube::api::ObjectMeta;
 
 use super::collection::Children;
 use super::default_values;
-use super::gateway::gateway;
+use super::gateway::{gateway, reads_port};
 use super::observability::pod_observability;
 use super::placement::placement;
 use super::topology::{CellEtcd, cell_etcds, cell_root, global_topology, internal_tls, managed_etcd};
-use super::units::{UnitSource, in_root, is_own_root_empty, own_databases, units};
+use super::units::{UnitSource, in_root, is_own_root_empty, own_databases, reader_cells, units};
 use crate::kind::ChildKind;
 use crate::labels::{Component, Labels};
 use crate::v1alpha1::*;
@@ -197,6 +197,9 @@ impl<'a> ChildResolver<'a> {
         if unit.is_none() && is_own_root_empty(self.spec) {
             multi_gateway.replicas = 0;
         }
+        let readers = reader_cells(self.spec, unit);
+        let nearest = readers.iter().find(|cell| **cell == template.name).or(readers.first());
+        let has_reads = reads_port(&multi_gateway.service).is_some();
         let spec = MultiCellSpec {
             cluster: self.name.clone(),
             cell: template.name.clone(),
@@ -204,6 +207,7 @@ impl<'a> ChildResolver<'a> {
             global_topology: in_root(&self.global_topology, names.as_ref()),
             topology: self.cell_topology(template, names.as_ref()),
             multi_gateway,
+            readers_cell: nearest.filter(|_| has_reads).map(|cell| (*cell).to_owned()),
             placement: template.spec.placement.clone(),
             pod_labels: template.spec.pod_labels.clone(),
             pod_annotations: template.spec.pod_annotations.clone(),

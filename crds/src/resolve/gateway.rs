@@ -31,6 +31,8 @@ pub fn gateway(
             spec.workload_revision.unwrap_or(FIRST),
         ),
         tls: template.tls,
+        statement_timeout: template.statement_timeout,
+        drain_seconds: template.drain_seconds,
     }
 }
 

@@ -48,7 +48,9 @@ impl ChildResolver<'_> {
         let labels = Labels::of_shard(&name);
         let metadata = self.metadata(name.name(), &labels);
         let unit = is_unit(self.spec, &name);
-        let spec = MultiShardSpec {
+        let is_direct = spec.direct_access.is_some_and(|access| access.enabled == Some(true));
+        let tls = || gateway(self.spec, self.clients_cell(slice::from_ref(group)).1, None).tls;
+        let mut spec = MultiShardSpec {
             cluster: self.name.clone(),
             database: database.name.clone(),
             table_group: group.name.to_owned(),
@@ -67,8 +69,13 @@ impl ChildResolver<'_> {
             pods: self.pods.clone(),
             paused: self.paused,
             force_rollout_at: self.spec.force_rollout_at.clone(),
+            primary_preference: spec.primary_preference.clone(),
+            switchover: None,
+            direct_access: is_direct.then(|| ShardAccess { tls: tls() }),
             shard: range,
         };
+        spec.switchover =
+            self.spec.switchover.clone().filter(|request| spec.place_of(&request.from).is_some());
         MultiShard { metadata, spec, status: None }
     }
 
@@ -131,8 +138,15 @@ impl ChildResolver<'_> {
         }
     }
 
-    /// The record that a shard writes for the table groups of its topology root. Clients connect to the cell in which
-    /// the primary is preferred, so that their writes stay in one cell.
+    /// The cell to which clients connect, and its template. It has the `primary` pool, so that writes stay in one cell.
+    fn clients_cell<'g>(&self, groups: &[TableGroupSource<'g>]) -> (&'g str, Option<&CellTemplate>) {
+        let pools = || groups.iter().flat_map(|group| &group.pools);
+        let preferred = pools().find(|pool| matches!(pool.origin, super::Origin::Primary { .. }));
+        let cell = preferred.or_else(|| pools().next()).map_or("", |pool| pool.cell);
+        (cell, self.spec.cells.templates.iter().find(|template| template.name == cell))
+    }
+
+    /// The record that a shard writes for the table groups of its topology root.
     fn database_record(
         &self,
         database: &DatabaseTemplate,
@@ -140,9 +154,7 @@ impl ChildResolver<'_> {
         groups: &[TableGroupSource<'_>],
     ) -> DatabaseRecord {
         let pools = || groups.iter().flat_map(|group| &group.pools);
-        let preferred = pools().find(|pool| matches!(pool.origin, super::Origin::Primary { .. }));
-        let cell = preferred.or_else(|| pools().next()).map_or("", |pool| pool.cell);
-        let template = self.spec.cells.templates.iter().find(|template| template.name == cell);
+        let (cell, template) = self.clients_cell(groups);
         let Gateway { service, tls, .. } = gateway(self.spec, template, shard.unit.then_some(&database.spec));
         let name =
             if shard.unit { shard.names().multigateway(cell) } else { names::multigateway(&self.name, cell) };

@@ -3,9 +3,13 @@
 //! With `defaultDatabase`, every shard is a unit, except the only shard of that database's table group `default`.
 //! A stored cluster without the field has no units, so that an upgrade of the operator does not change it.
 
+use std::collections::BTreeSet;
+
 use super::pools::{key_ranges, table_groups};
+use crate::kind::ChildKind;
+use crate::revision::Feature;
 use crate::v1alpha1::{
-    DatabaseTemplate, DatabaseTemplateSpec, MultigresClusterSpec, TopologyReference, Unit,
+    DatabaseTemplate, DatabaseTemplateSpec, MultigresClusterSpec, PoolType, TopologyReference, Unit,
 };
 use crate::{defaults, names};
 
@@ -94,6 +98,27 @@ pub fn behind_own_gateways(spec: &MultigresClusterSpec) -> Vec<&String> {
 pub(super) fn is_own_root_empty(spec: &MultigresClusterSpec) -> bool {
     let is_managed = spec.databases.as_ref().is_some_and(|databases| super::is_managed(databases.managed));
     is_managed && default_database(spec).is_some() && behind_own_gateways(spec).is_empty()
+}
+
+/// The cells in which a unit has readers, or the shard in the cluster's own topology root.
+pub(super) fn reader_cells<'a>(
+    spec: &'a MultigresClusterSpec,
+    unit: Option<&UnitSource<'a>>,
+) -> BTreeSet<&'a str> {
+    if !Feature::Readers.is_in(spec.workload_revision)
+        || !super::section_is_managed(spec, ChildKind::MultiShard)
+    {
+        return BTreeSet::new();
+    }
+    let (databases, name): (Vec<&DatabaseTemplate>, &str) = if let Some(source) = unit {
+        (vec![source.database], &source.unit.table_group)
+    } else {
+        let own = behind_own_gateways(spec);
+        (templates(spec).filter(|database| own.contains(&&database.name)).collect(), defaults::TABLE_GROUP)
+    };
+    let groups = databases.into_iter().flat_map(|database| table_groups(&database.spec));
+    let pools = groups.filter(|group| group.name == name).flat_map(|group| group.pools);
+    pools.filter(|pool| pool.type_ == PoolType::ReadOnly).map(|pool| pool.cell).collect()
 }
 
 /// A topology of the cluster, or the root of a unit in it.

@@ -11,6 +11,7 @@ use super::common::*;
 use super::databases::DatabasesSection;
 use super::gateway::{GatewayService, GatewayTls};
 use super::pods::*;
+use super::primaries::Switchover;
 use super::status::MultigresClusterStatus;
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
 
@@ -119,6 +120,9 @@ pub struct MultigresClusterSpec {
     /// that contains the fix waits with the reason `AwaitingTopology`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub force_rollout_at: Option<Time>,
+    /// Moves the primary of one shard, without a failed statement. `kubectl multigres switchover` sets this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub switchover: Option<Box<Switchover>>,
 }
 
 /// Metrics of the cluster's pods for Prometheus.
@@ -388,6 +392,7 @@ pub struct CellTemplateSpec {
 
 /// Template of a cell's gateway.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct GatewayTemplate {
     /// Image of multigateway. Default: `cells.multiGatewayImage`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -406,6 +411,16 @@ pub struct GatewayTemplate {
     /// TLS for PostgreSQL clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<GatewayTls>,
+    /// Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`, and `30s`
+    /// before `workloadRevision` 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 16))]
+    pub statement_timeout: Option<String>,
+    /// Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
+    /// `workloadRevision` 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 3600))]
+    pub drain_seconds: Option<i32>,
 }
 
 /// A cell's own topology server. Set either `managedSpec` or `external`.

@@ -8,6 +8,7 @@ use super::backup::{Backup, RestoreFrom};
 use super::common::*;
 use super::pods::*;
 use super::postgresql::PostgresqlSettings;
+use super::primaries::PrimaryPreference;
 use super::unit::UnitGateway;
 use super::volumes::VolumeClaimTemplate;
 use crate::ShortString;
@@ -122,6 +123,13 @@ pub struct DatabaseTemplateSpec {
     /// `defaultDatabase`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gateway: Option<Box<UnitGateway>>,
+    /// Connections to PostgreSQL itself, for dumps, replication and bulk loads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub direct_access: Option<DirectAccess>,
+    /// The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the
+    /// `primary` pool of the short form.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary_preference: Option<Box<PrimaryPreference>>,
     /// The pools of each cell: the short form, for a database with a single shard. Set either this or
     /// `tableGroups`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -132,6 +140,15 @@ pub struct DatabaseTemplateSpec {
     #[schemars(length(max = 20))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub table_groups: Vec<TableGroup>,
+}
+
+/// Connections to PostgreSQL without a gateway.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DirectAccess {
+    /// Adds the address of the instances to the connection Secrets, and lets the clients of the gateways connect to
+    /// it. If the gateways have a certificate, the instances restart to get it. Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub enabled: Option<bool>,
 }
 
 /// A role of PostgreSQL that can log in.
@@ -185,8 +202,7 @@ pub struct CellPools {
     /// The cell that the pools run in.
     #[schemars(with = "String", length(max = 63))]
     pub cell: ShortString,
-    /// The pool in which the primary should run. Set it in exactly one entry. Multigres v0.1.0 may still elect an
-    /// instance of another pool.
+    /// The pool in which the primary should run. Set it in exactly one entry. See `primaryPreference`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub primary: Option<ShortPool>,
     /// A pool of replicas. It inherits absent fields, except `replicas`, from `primary` of the same entry.
@@ -301,8 +317,8 @@ pub struct Pool {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub name: Option<String>,
-    /// `replica`: its instances can become the primary. `readOnly`: they should not, but Multigres v0.1.0 may still
-    /// elect one.
+    /// `replica`: its instances can become the primary. `readOnly`: they only serve reads, and do not count for
+    /// commits. Before `workloadRevision` 6, they may still be elected.
     #[serde(rename = "type")]
     pub type_: PoolType,
     /// The cell that the pool runs in.

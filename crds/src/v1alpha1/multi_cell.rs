@@ -55,6 +55,10 @@ pub struct MultiCellSpec {
     pub topology: TopologyReference,
     /// The gateway, through which PostgreSQL clients connect.
     pub multi_gateway: Gateway,
+    /// The cell whose `readOnly` pools the port for reads prefers. Without it, the gateway does not see such pools.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 63))]
+    pub readers_cell: Option<String>,
     /// Constraints on the nodes that the pods may run on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub placement: Option<Box<Placement>>,
@@ -107,6 +111,7 @@ impl fmt::Display for MultiCellSpec {
 
 /// A gateway with all values resolved.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct Gateway {
     /// Image of multigateway.
     #[schemars(length(min = 1, max = 512))]
@@ -123,6 +128,16 @@ pub struct Gateway {
     /// TLS for PostgreSQL clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<GatewayTls>,
+    /// Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`, and `30s`
+    /// before `workloadRevision` 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 16))]
+    pub statement_timeout: Option<String>,
+    /// Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
+    /// `workloadRevision` 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 3600))]
+    pub drain_seconds: Option<i32>,
 }
 
 /// Status of a MultiCell.

@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 use super::backup::{Backup, RestoreFrom, S3Backup};
 use super::common::*;
 use super::databases::{DatabaseRole, PoolType};
+use super::gateway::GatewayTls;
 use super::pods::*;
+use super::primaries::{PrimaryPreference, Switchover, SwitchoverStatus};
 use super::status::{BackupStatus, ReadSecret, RolloutStatus, Truth};
 use super::unit::{ShardAddress, Unit};
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
@@ -108,6 +110,16 @@ pub struct MultiShardSpec {
     /// without a primary, and replaces one pod at a time, only while every instance is ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub force_rollout_at: Option<Time>,
+    /// The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the
+    /// `primary` pool of the short form.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary_preference: Option<Box<PrimaryPreference>>,
+    /// A request to move the primary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub switchover: Option<Box<Switchover>>,
+    /// If present, clients may connect to PostgreSQL itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub direct_access: Option<ShardAccess>,
 }
 
 impl MultiShardSpec {
@@ -120,6 +132,48 @@ impl MultiShardSpec {
     pub fn has_monitor(&self) -> bool {
         self.postgres_exporter.is_some() && self.pods.has(Feature::MonitorRole)
     }
+
+    /// True if the instances of a pool are readers: the orchestrators do not see them, so they neither vote nor lead.
+    pub fn has_readers_in(&self, pool: &ShardPool) -> bool {
+        pool.type_ == PoolType::ReadOnly && self.pods.has(Feature::Readers)
+    }
+
+    /// The pools whose instances vote.
+    pub fn voting_pools(&self) -> impl Iterator<Item = &ShardPool> {
+        self.pools.iter().filter(|pool| !self.has_readers_in(pool))
+    }
+
+    /// True if the primary returns to a pool.
+    pub fn prefers(&self, pool: &ShardPool) -> bool {
+        match self.primary_preference.as_deref() {
+            None => pool.primary_preferred && self.pods.has(Feature::Failback),
+            Some(PrimaryPreference { cells, pools, .. }) if cells.is_empty() && pools.is_empty() => {
+                pool.primary_preferred
+            }
+            Some(PrimaryPreference { cells, pools, .. }) => {
+                cells.contains(&pool.cell) || pools.contains(&pool.name)
+            }
+        }
+    }
+
+    /// The pool that an instance with this name would belong to, and its ordinal.
+    pub fn place_of(&self, pod: &str) -> Option<(&ShardPool, i32)> {
+        let (set, ordinal) = pod.rsplit_once('-')?;
+        Some((self.pools.iter().find(|pool| self.names().pool(&pool.name) == set)?, ordinal.parse().ok()?))
+    }
+
+    /// The Secret with the certificate that PostgreSQL presents to clients.
+    pub fn certificate(&self) -> Option<&LocalObjectReference> {
+        Some(&self.direct_access.as_ref()?.tls.as_ref()?.secret_ref)
+    }
+}
+
+/// Connections to the PostgreSQL of a shard without a gateway.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ShardAccess {
+    /// TLS for PostgreSQL clients.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<GatewayTls>,
 }
 
 /// Settings that exist once for a database in a topology root.
@@ -180,12 +234,11 @@ pub struct ShardPool {
     /// The cell that the pool runs in.
     #[schemars(length(min = 1, max = 63))]
     pub cell: String,
-    /// `replica`: its instances can become the primary. `readOnly`: they should not, but Multigres v0.1.0 may still
-    /// elect one.
+    /// `replica`: its instances can become the primary. `readOnly`: they only serve reads, and do not count for
+    /// commits. Before `workloadRevision` 6, they may still be elected.
     #[serde(rename = "type")]
     pub type_: PoolType,
-    /// Prefers this pool for the primary. Multigres v0.1.0 does not support that; the status shows where the primary
-    /// is.
+    /// Prefers this pool for the primary, unless `primaryPreference` names others.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub primary_preferred: bool,
     /// Number of instances.
@@ -323,6 +376,9 @@ pub struct MultiShardStatus {
     /// Progress of the current rollout. Absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<RolloutStatus>,
+    /// The state of `spec.switchover`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub switchover: Option<SwitchoverStatus>,
 }
 
 /// A pool of instances.

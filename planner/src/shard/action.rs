@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use k8s_openapi::jiff::Timestamp;
+
 use super::{BackupStep, Outdated, Pod};
 use crate::roles::HiddenFault;
 
@@ -17,6 +19,17 @@ pub enum Action {
         /// The reason.
         cause: Cause,
     },
+    /// Makes a standby the primary, while statements wait in the gateways.
+    HandOver {
+        /// The primary.
+        from: String,
+        /// The standby.
+        to: String,
+        /// The reason.
+        cause: Cause,
+    },
+    /// Tells a reader about the primary.
+    Follow(String),
     /// Removes a stranded standby from the cohort. This creates a newer rule, so that it can follow again.
     Free(String),
     /// Discards the WAL of a lost instance that its primary does not have.
@@ -55,7 +68,7 @@ pub enum Action {
     Backup(BackupStep),
 }
 
-/// Reason why a pod is ended.
+/// Reason why a pod is ended, or hands over.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cause {
     /// An abandoned failover left no standby that follows this primary.
@@ -81,6 +94,14 @@ pub enum Cause {
         /// True if it serves nothing.
         is_idle: bool,
     },
+    /// It is the primary, and terminates.
+    Drained,
+    /// It is the primary, and a person has asked for another one at this time.
+    Requested(Timestamp),
+    /// It is the primary, and another pool is preferred.
+    NotPreferred,
+    /// It is the primary, and must go for this reason, but cannot hand over.
+    Unhanded(Box<Cause>),
 }
 
 /// The result of an action.
@@ -101,6 +122,7 @@ impl Action {
     pub fn is_planned(&self) -> bool {
         match self {
             Self::End { cause, .. } => !cause.deposes() && !cause.restarts(),
+            Self::HandOver { cause, .. } => *cause != Cause::Drained,
             Self::Move(_) | Self::LeaveCohort(_) | Self::Shrink { .. } => true,
             _ => false,
         }
@@ -109,7 +131,7 @@ impl Action {
     /// The reason for a step of a rollout.
     pub fn why(&self) -> String {
         match self {
-            Self::End { cause, .. } => cause.to_string(),
+            Self::End { cause, .. } | Self::HandOver { cause, .. } => cause.to_string(),
             Self::LeaveCohort(_) => "it is not serving, and the spec no longer contains it".to_owned(),
             Self::Shrink { pool, replicas, desired } => {
                 format!("pool {pool} has {} instances and needs only {desired}", replicas + 1)
@@ -172,6 +194,12 @@ impl fmt::Display for Cause {
                 "it is outdated, no primary is known, and spec.forceRolloutAt allows the replacement"
             }
             Self::Surplus => "the pool shrinks, so another instance must become primary first",
+            Self::Drained => "it terminates",
+            Self::Requested(_) => "a switchover was requested",
+            Self::NotPreferred => "another pool is preferred for the primary",
+            Self::Unhanded(cause) => {
+                return write!(f, "{cause}; no handover is possible, so statements may fail");
+            }
             Self::Orphaned { pool, .. } => {
                 return write!(
                     f,

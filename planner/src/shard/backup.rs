@@ -51,7 +51,7 @@ pub enum Activity {
     Idle,
     /// Changes are pending, or an instance does not work.
     Waits,
-    /// A pod terminates.
+    /// A pod terminates, or the primary is being handed over.
     Steps,
 }
 
@@ -124,7 +124,7 @@ impl Activity {
     pub(super) fn of(shard: &ShardState) -> Self {
         let is_whole =
             || shard.pod_names().iter().all(|pod| shard.living(pod).is_some() && shard.roles.has_joined(pod));
-        if shard.pods.iter().any(|pod| pod.terminating && !pod.is_overdue) {
+        if shard.handovers.is_under_way || shard.pods.iter().any(|pod| pod.terminating && !pod.is_overdue) {
             Self::Steps
         } else if shard.is_settled() && shard.growth.is_none() && shard.rewinding.is_none() && is_whole() {
             Self::Idle
@@ -155,7 +155,8 @@ pub(super) fn propose(shard: &ShardState, activity: Activity) -> Option<Result<A
 
 /// Names of the pods whose poolers answer, with the primary last.
 fn answering(shard: &ShardState) -> Vec<&String> {
-    let members = shard.roles.members.iter();
+    // Readers have their own topology root, so their locks would not keep out the others.
+    let members = shard.roles.members.iter().filter(|(_, member)| !member.is_reader);
     let members = members.filter(|(pod, member)| member.role.is_some() && shard.living(pod).is_some());
     let mut pods: Vec<&String> = members.map(|(pod, _)| pod).collect();
     pods.sort_by_key(|pod| shard.roles.primary.as_ref() == Some(pod));
@@ -190,7 +191,7 @@ fn take(shard: &ShardState, request: &BackupRequest, activity: Activity) -> Resu
     let standby = standbys.iter().find(|pod| !shard.backups.unaware.contains(**pod));
     let from_primary = request.from_primary
         || !(shard.backups.from_standbys && shard.is_settled())
-        || shard.pod_names().iter().all(leads)
+        || shard.pod_names().iter().all(|pod| leads(pod) || shard.roles.is_reader(pod))
         || (standby.is_none() && !standbys.is_empty());
     let pod = if from_primary { primary.first() } else { standby }.ok_or(BackupWait::NoStandby)?;
     Ok(BackupStep::Take { record: request.record.clone(), pod: (*pod).clone(), from_primary })

@@ -3,7 +3,7 @@
 use multigres_crds::v1alpha1::Truth;
 
 use super::{Action, Pod, Purpose, ShardMemory, ShardState, may_go};
-use crate::roles::PoolerState;
+use crate::roles::{PoolerId, PoolerState};
 
 /// A pooler that will not return, by the name of its pod. Only the operator knows this.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,6 +13,8 @@ pub enum Departure {
     /// It has exited, but its pod still terminates, on a lost node until a person intervenes. It keeps its record, so
     /// that the operator notices if it joins the cohort again.
     Ended(String),
+    /// Its pod has registered with another id, so this one leaves the cohort and the topology.
+    Former(PoolerId),
 }
 
 /// Proposes to free a standby that an abandoned failover has stranded, while the primary serves.
@@ -40,5 +42,6 @@ pub(super) fn departures(shard: &ShardState) -> Vec<Departure> {
         // While PostgreSQL runs, orchestrators would add the pooler to the cohort again.
         (leaves && member.role.is_none() && member.in_cohort).then(|| Departure::Ended(name.clone()))
     };
-    shard.roles.members.iter().filter_map(departure).collect()
+    let former = shard.roles.former.iter().cloned().map(Departure::Former);
+    shard.roles.members.iter().filter_map(departure).chain(former).collect()
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{
-    Action, Activity, BackupWait, Departure, ShardMemory, ShardState, Wait, backup, cohort, password,
-    recover, repair, rollout,
+    Action, Activity, Answer, BackupWait, Departure, ShardMemory, ShardState, Wait, backup, cohort, handover,
+    password, readers, recover, repair, rollout,
 };
 use crate::roles::Roles;
 
@@ -25,6 +25,8 @@ pub struct Decision {
     pub password_wait: Option<Wait>,
     /// Reason why no requested backup starts.
     pub backup_wait: Option<BackupWait>,
+    /// The state of a requested switchover.
+    pub switchover: Option<Answer>,
     /// Progress of changes to the pods, which the upkeep of backups must not disturb.
     pub activity: Activity,
     /// The last proven roles, if the status should show them because a pooler is too busy to answer.
@@ -49,18 +51,31 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
     if shard.is_paused {
         return decision;
     }
+    let (answer, switchover) = handover::requested(shard, memory).unzip();
+    decision.switchover = answer;
+    // The roles are changing, so nothing can be concluded from them.
+    if shard.handovers.is_under_way {
+        decision.rollout_wait = shard.has_work().then_some(Wait::Handover);
+        decision.backup_wait = backup::propose(shard, decision.activity).map(|_| BackupWait::Step);
+        return decision;
+    }
     let rollout = rollout::propose(shard, decision.without_primary);
+    let rollout = rollout.map(|step| handover::instead_of(shard, memory, step?));
     let (password, backup) = (password::propose(shard), backup::propose(shard, decision.activity));
 
     // The order of precedence. Writes come first, then copies, then what people have asked for. A rollout comes before
     // a backup, but lets one start in each pass in which it has no step, once that has waited for long.
     decision.action = memory.choose([
         recover::propose(shard, memory),
+        handover::of_terminating(shard, memory),
         cohort::propose(shard, memory),
+        readers::propose(shard, memory),
         repair::propose(shard, memory),
         password.clone().and_then(Result::ok),
         rollout.clone().and_then(Result::ok),
+        switchover.flatten(),
         backup.clone().and_then(Result::ok),
+        handover::to_preferred(shard, memory),
     ]);
 
     decision.departures = cohort::departures(shard);

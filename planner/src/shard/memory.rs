@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::mem;
 use std::time::Duration;
 
+use super::handover::Tenure;
 use super::proven::Proven;
+use super::readers::Told;
 use super::recover::Faults;
 use super::repair::{self, Losses};
 use super::{Action, Outcome, ShardState};
@@ -22,6 +24,8 @@ pub struct ShardMemory {
     pub(super) faults: Faults,
     pub(super) losses: Losses,
     pub(super) proven: Proven,
+    pub(super) tenure: Tenure,
+    pub(super) told: Told,
 }
 
 impl ShardMemory {
@@ -34,6 +38,10 @@ impl ShardMemory {
         }
         self.faults.note(action, outcome, now);
         self.losses.note(action, outcome, now);
+        self.told.note(action, now);
+        if outcome == Outcome::Done {
+            self.tenure.note(action, now);
+        }
     }
 
     /// Remembers the end of the rewind of the pod with this uid, successful or not. `is_supported` is false if its
@@ -64,6 +72,8 @@ impl ShardMemory {
             pod.terminating |= self.ended.contains(&pod.uid);
         }
         self.unled_since = (!shard.roles.is_led()).then(|| self.unled_since.unwrap_or(shard.now));
+        self.tenure.update(shard);
+        self.told.update(shard);
         // While a person works on a paused shard, no fault begins.
         if shard.is_paused {
             self.losses.restart_countdown();

@@ -39,6 +39,10 @@ pub enum Purpose {
     RemoveIdle,
     /// All pods are replaced at once, to move to another topology root.
     Move,
+    /// The primary hands over, although its pod stays.
+    Switch,
+    /// The primary hands over, because its pod terminates. This cancels a backup.
+    Drain,
 }
 
 /// A condition for a disruption.
@@ -80,6 +84,8 @@ pub(super) enum Guard {
     Settled,
     /// Commits get enough copies without the instance.
     Copies,
+    /// Like that, unless the instance is one of only two voters, whose writes may wait until it is back.
+    CopiesOrPair,
 }
 
 impl Purpose {
@@ -89,7 +95,7 @@ impl Purpose {
         #[allow(clippy::enum_glob_use, reason = "the table names every guard")]
         use Guard::*;
         const PLANNED: &[Guard] = &[NoRewind, NoBackup];
-        const HEALTHY: &[Guard] = &[AllReady, NoneLeaving, Primary, AllFollow, WholeCohort, Settled, Copies];
+        const HEALTHY: &[Guard] = &[AllReady, NoneLeaving, Primary, AllFollow, WholeCohort, Settled];
         const STABLE: &[Guard] = &[NoRewind, NoGrowth, OwnBackups, AllExist, NoneLeaving];
         const ONLY_FAULT: &[Guard] = &[Primary, AllAnswer, CohortFollows];
         match self {
@@ -99,12 +105,14 @@ impl Purpose {
             Self::Rewind =>      &[STABLE, ONLY_FAULT],
             Self::Restart =>     &[STABLE, ONLY_FAULT, &[HasPassword]],
             Self::Recreate =>    &[STABLE, ONLY_FAULT, &[HasPassword, Copies]],
-            Self::Replace =>     &[PLANNED, &[RightPassword], HEALTHY],
+            Self::Replace =>     &[PLANNED, &[RightPassword], HEALTHY, &[CopiesOrPair]],
             Self::Force =>       &[PLANNED, &[RightPassword, AllReady, NoneLeaving, Settled]],
-            Self::Remove =>      &[PLANNED, HEALTHY],
+            Self::Remove =>      &[PLANNED, HEALTHY, &[Copies]],
             Self::ReplaceIdle => &[PLANNED, &[HasPassword]],
             Self::RemoveIdle =>  &[PLANNED, &[Primary, Copies]],
             Self::Move =>        &[&[RightPassword]],
+            Self::Switch =>      &[PLANNED, HEALTHY],
+            Self::Drain =>       &[&[NoRewind, Primary, StandbysExist, CohortFollows]],
         }
     }
 }
@@ -151,12 +159,18 @@ impl Guard {
                 in_cohort(&|pod, member| pod != leaving && !member.is_up_to_date() && !member.locked_out)
                     .map(Wait::NotFollowing)
             }
-            Self::WholeCohort => in_cohort(&|pod, _| is_gone(pod)).map(Wait::GoneMember),
+            Self::WholeCohort => {
+                let former = || roles.former.first().map(|id| id.name.clone());
+                in_cohort(&|pod, _| is_gone(pod)).or_else(former).map(Wait::GoneMember)
+            }
             Self::Settled => {
                 let pause = if roles.is_led() { FRESH } else { QUIET };
                 pod(&|pod| pod.ready_for < pause).map(Wait::JustReady)
             }
-            Self::Copies => (!shard.has_copies_without(leaving)).then(|| Wait::Copies(leaving.to_owned())),
+            Self::CopiesOrPair if shard.rolls_pairs && shard.is_pair() => None,
+            Self::Copies | Self::CopiesOrPair => {
+                (!shard.has_copies_without(leaving)).then(|| Wait::Copies(leaving.to_owned()))
+            }
         }
     }
 }

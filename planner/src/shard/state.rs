@@ -7,7 +7,7 @@ use k8s_openapi::jiff::Timestamp;
 use multigres_crds::names;
 use multigres_crds::v1alpha1::DurabilityPolicy;
 
-use super::Backups;
+use super::{Backups, Handovers};
 use crate::roles::{Role, Roles};
 use crate::{Moment, Reason};
 
@@ -39,7 +39,7 @@ pub struct ShardState {
     pub password: Password,
     /// A volume that has not reached its size.
     pub growth: Option<Growth>,
-    /// The pod that this process rewinds.
+    /// The pod that this process rewinds, or tells about its primary.
     pub rewinding: Option<String>,
     /// Reason and message if the topology root or the backups belong to another cluster.
     pub foreign: Option<(Reason, String)>,
@@ -47,6 +47,10 @@ pub struct ShardState {
     pub new_root: NewRoot,
     /// The backups.
     pub backups: Backups,
+    /// The planned changes of the primary.
+    pub handovers: Handovers,
+    /// True if one of only two voters may be replaced, although writes wait until it is back.
+    pub rolls_pairs: bool,
 }
 
 /// A pool of a shard.
@@ -62,6 +66,10 @@ pub struct Pool {
     pub current: Option<i32>,
     /// True if the pool was removed from the spec, so that its StatefulSet is not recreated.
     pub leftover: bool,
+    /// True if the pool is `readOnly`.
+    pub is_read_only: bool,
+    /// True if the primary should be in this pool.
+    pub is_preferred: bool,
 }
 
 /// The pod of an instance.
@@ -94,6 +102,10 @@ pub struct Pod {
     pub outdated: Option<Outdated>,
     /// True if its shard has become a unit, but it still runs in the topology root of the cluster.
     pub is_left_behind: bool,
+    /// True if its primary continues to serve for a while after the pod has begun to terminate.
+    pub awaits_handover: bool,
+    /// True if it was started before the last change of the password, so that its pooler cannot connect again.
+    pub has_old_password: bool,
 }
 
 /// Reason why a pod must be replaced.
@@ -263,15 +275,26 @@ impl ShardState {
         }
     }
 
-    /// True if a pod is the primary, or if its copies of commits count.
+    /// True if a pod is the primary, or follows it as a reader or as a member of the cohort.
     pub(super) fn is_full_member(&self, pod: &Pod) -> bool {
         pod.serving && !pod.terminating && self.roles.has_joined(&pod.name)
+    }
+
+    /// The pods that are not readers.
+    pub(super) fn voters(&self) -> impl Iterator<Item = &Pod> {
+        self.pods.iter().filter(|pod| !self.roles.is_reader(&pod.name))
+    }
+
+    /// True if the shard has two working voters, and the spec wants no other number.
+    pub(super) fn is_pair(&self) -> bool {
+        let wanted: i32 = self.pools.iter().filter(|pool| !pool.is_read_only).map(|pool| pool.desired).sum();
+        wanted == 2 && self.voters().count() == 2 && self.has_copies_without("")
     }
 
     /// True if commits get enough copies for the durability policy without a pod.
     pub(super) fn has_copies_without(&self, leaving: &str) -> bool {
         let counts = |pod: &&Pod| pod.name != leaving && self.is_full_member(pod) && !self.is_leaving(pod);
-        let copies: Vec<&str> = self.pods.iter().filter(counts).map(|pod| pod.cell.as_str()).collect();
+        let copies: Vec<&str> = self.voters().filter(counts).map(|pod| pod.cell.as_str()).collect();
         self.durability.is_met_by(copies.len(), copies.iter().collect::<BTreeSet<_>>().len())
     }
 }

@@ -2,8 +2,10 @@
 
 mod backup;
 mod backup_days;
+mod handover;
 mod precedence;
 mod proven;
+mod readers;
 mod recover;
 mod removal;
 mod repair;
@@ -58,7 +60,7 @@ fn shard_of(pools: &[(&str, i32)]) -> ShardState {
             name: pool,
             desired,
             current: Some(desired),
-            leftover: false,
+            ..Pool::default()
         });
     }
     shard.lead("a-1");
@@ -143,6 +145,8 @@ fn in_words(action: &Action) -> String {
         Action::End { pod, cause, .. } if cause.restarts() => format!("restart {pod}"),
         Action::End { pod, cause, .. } if cause.is_idle() => format!("delete {pod}"),
         Action::End { pod, .. } => format!("evict {pod}"),
+        Action::HandOver { to, .. } => format!("hand over to {to}"),
+        Action::Follow(pod) => format!("tell {pod}"),
         Action::Free(pod) => format!("free {pod}"),
         Action::Rewind(pod) => format!("rewind {pod}"),
         Action::Recreate { pod, .. } => format!("recreate {pod}"),

@@ -13,6 +13,14 @@ pub enum Wait {
     Step(Action),
     /// A pod is left behind in the topology root of the cluster.
     Move(String, NewRoot),
+    /// The primary is being handed over.
+    Handover,
+    /// The last change of the primary, or the last attempt at one, was too recent.
+    JustElected,
+    /// A pooler lists or expires backups, and could not take part in a handover.
+    Upkeep,
+    /// Pods must be replaced or removed first.
+    Rollout,
     /// An instance is being rewound.
     Rewind(String),
     /// An instance takes a backup.
@@ -96,6 +104,9 @@ impl fmt::Display for Wait {
             Self::Step(step @ Action::LeaveCohort(pod)) => {
                 write!(f, "pod {pod} is being removed from the cohort: {}", step.why())
             }
+            Self::Step(Action::HandOver { from, to, cause }) => {
+                write!(f, "pod {from} hands over to {to}: {cause}")
+            }
             Self::Step(step) => f.write_str(&step.why()),
             Self::Move(_, NewRoot::NoOrchestrator) => f.write_str(
                 "the instances move to the shard's own gateways as soon as one of its orchestrators is ready",
@@ -104,6 +115,12 @@ impl fmt::Display for Wait {
                 f,
                 "pod {pod} is replaced together with all other instances, to move to the shard's own gateways"
             ),
+            Self::Handover => f.write_str("the primary is being handed over"),
+            Self::JustElected => {
+                f.write_str("the last change of the primary, or attempt at one, is too recent")
+            }
+            Self::Upkeep => f.write_str("a pooler works on the backups"),
+            Self::Rollout => f.write_str("pods must be replaced or removed first"),
             Self::Rewind(pod) => write!(f, "pod {pod} is being repaired"),
             Self::Backup(pod) => write!(f, "pod {pod} takes a backup"),
             Self::Growth(Growth { volume, size, wanted }) => {

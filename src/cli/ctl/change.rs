@@ -10,6 +10,7 @@ use kube::Resource;
 use kube::api::{Patch, PatchParams};
 use kube::core::Request;
 use multigres_crds::v1alpha1::{MultigresCluster, PROGRESSING, condition};
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::pods::rollout_progress;
@@ -119,10 +120,19 @@ async fn change(
     name: &str,
     spec: &Value,
 ) -> anyhow::Result<(MultigresCluster, Vec<String>)> {
+    patch(session, name, spec).await
+}
+
+/// Changes fields of the spec of any kind.
+pub async fn patch<K: Resource<DynamicType = ()> + DeserializeOwned>(
+    session: &Session,
+    name: &str,
+    spec: &Value,
+) -> anyhow::Result<(K, Vec<String>)> {
     let params = PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() };
-    let clusters = Request::new(MultigresCluster::url_path(&(), Some(&session.namespace)));
+    let objects = Request::new(K::url_path(&(), Some(&session.namespace)));
     let patch = Patch::Merge(json!({ "spec": spec }));
-    let answer = session.send(clusters.patch(name, &params, &patch)).await?;
+    let answer = session.send(objects.patch(name, &params, &patch)).await?;
     let warnings = answer.warnings.clone();
     Ok((serde_json::from_value(answer.object()?)?, warnings))
 }

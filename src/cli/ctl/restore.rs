@@ -138,6 +138,7 @@ fn manifest(
     // These settings only concern the old cluster.
     (spec.paused, spec.restarted_at, spec.force_rollout_at, spec.workload_revision) =
         (None, None, None, None);
+    spec.switchover = None;
     let databases = spec.databases.get_or_insert_default();
     databases.templates.retain(|template| template.name == database);
     // Admission stores the only database of the new cluster here.

@@ -1,22 +1,28 @@
-//! `switchover`: moves the primary of a shard, as a drain of its node would.
+//! `switchover`: asks the operator to move the primary of a shard.
 
 use std::io::{self, BufRead, IsTerminal, Write};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow, bail, ensure};
 use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt;
 use kube::api::{EvictParams, ListParams};
-use multigres_crds::names;
 use multigres_crds::v1alpha1::{
-    MultiShard, MultiShardStatus, MultigresBackup, PoolType, READY, Truth, Unit, condition,
+    MultiShard, MultiShardSpec, MultigresBackup, MultigresCluster, PoolType, READY, Truth, Unit, condition,
 };
+use multigres_crds::{labels, names};
 use multigres_planner::backup::part::has_ended;
 use multigres_planner::roles::{PoolerState, Role};
 use multigres_planner::shard as planner;
 use multigres_planner::shard::{BackupTask, Pool, Purpose, ShardState, may_go};
 use multigres_webhooks::report::quote;
+use serde_json::json;
 
+use super::change::patch;
+use super::pods::instances;
 use super::session::{Session, failed};
 use super::shards::{ShardChoice, about};
 use super::target::Target;
@@ -25,9 +31,9 @@ use crate::cli::Exit;
 
 /// Let another instance of a database, or of one of its shards, become primary
 ///
-/// Evicts the pod of the primary, as a drain of its node would. The orchestrators elect the next primary, so you
-/// cannot choose it. Writes stop for some seconds. The command shows this time at the end, if the operator observed
-/// it. The command refuses if any instance is not ready or does not follow the primary.
+/// Sets `spec.switchover`, and the operator hands the primary over. Statements wait for some seconds, and transactions
+/// that take longer than three seconds end. In a paused cluster, the command evicts the primary instead, so that
+/// statements fail. It refuses if any instance is not ready or does not follow the primary.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// CLUSTER/DATABASE, or only CLUSTER if it has a single database
@@ -35,7 +41,7 @@ pub struct Args {
     target: Target,
     #[command(flatten)]
     choice: ShardChoice,
-    /// Instance to become the primary. This is refused, because the orchestrators of Multigres v0.1.0 choose it themselves
+    /// Instance to become the primary. Default: a standby of the preferred pool, or of the same cell
     #[arg(long, value_name = "POD")]
     to: Option<String>,
     /// Do not ask for confirmation
@@ -43,19 +49,15 @@ pub struct Args {
     yes: bool,
 }
 
-/// Evicts the primary, and shows each step until writes are served again.
+/// Requests the switchover, and shows each step until it has ended.
 pub async fn run(session: &Session, args: &Args) -> Exit {
-    if let Some(pod) = &args.to {
-        bail!(
-            "{} cannot be chosen: the orchestrators of Multigres v0.1.0 elect the next primary themselves; leave out --to",
-            quote(pod)
-        );
-    }
     let (shard, primary) = movable_primary(session, args).await?;
     let unit = Unit::of(&shard.spec.names()).to_string();
     if !args.yes {
-        let question = format!("Evict {primary}, the primary of {unit}? Writes stop for some seconds.");
-        if !confirmed(&question)? {
+        let effect = if shard.spec.paused { "fail" } else { "wait" };
+        if !confirmed(&format!(
+            "Move the primary of {unit} from {primary}? Statements {effect} for some seconds."
+        ))? {
             print_line("nothing was done")?;
             return Ok(ExitCode::SUCCESS);
         }
@@ -64,49 +66,66 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
             bail!("{primary} is not the primary any more; run the command again");
         }
     }
-    let started = Instant::now();
-    session.api::<Pod>().evict(&primary, &EvictParams::default()).await.map_err(failed)?;
-    print_line(&format!("{primary} is evicted; it comes back as a standby"))?;
-    let (mut last_step, mut stopped) = (String::new(), None);
-    let without_writes = |shard: &MultiShard| {
-        let status = shard.status.as_ref()?;
-        let step = step(status, &primary);
+    let (started, mut last_step) = (Instant::now(), String::new());
+    let at = request(session, &shard, &primary, args.to.as_deref()).await?;
+    let outcome = |shard: &MultiShard| {
+        let (step, has_ended) = step(shard, &primary, at.as_ref())?;
         if step != last_step {
             eprintln!("after {:.1} s: {step}", started.elapsed().as_secs_f32());
-            last_step = step;
+            last_step.clone_from(&step);
         }
-        if status.serving_writes != Truth::True {
-            stopped.get_or_insert_with(Instant::now);
-            return None;
-        }
-        has_moved(status, &primary).then(|| stopped.map(|stopped| stopped.elapsed()))
+        has_ended.then(|| (shard.status.clone().unwrap_or_default().primary, step))
     };
-    let name = shard.metadata.name.as_deref().unwrap_or_default();
-    let Some(without_writes) = follow::until(session, name, without_writes).await? else {
+    let Some((successor, step)) = follow::until(session, &shard.name_any(), outcome).await? else {
         let (cluster, options) = (&args.target.cluster, session.options());
         eprintln!("the switchover continues; to see it, run: kubectl multigres status {cluster}{options}");
         return Ok(ExitCode::from(INTERRUPTED));
     };
-    print_line(&result(&unit, without_writes))?;
+    let is_wanted = |pod: &String| *pod != primary && args.to.as_ref().is_none_or(|to| to == pod);
+    let Some(successor) = successor.filter(is_wanted) else { bail!("the switchover failed: {step}") };
+    print_line(&format!("{unit} takes writes on {successor}"))?;
+    let prefers = |pod: &str| shard.spec.place_of(pod).is_some_and(|(pool, _)| shard.spec.prefers(pool));
+    if prefers(&primary) && !prefers(&successor) {
+        print_line(
+            "the primary returns to its preferred pool later; to keep it here, set primaryPreference",
+        )?;
+    }
     Ok(ExitCode::SUCCESS)
 }
 
-/// The message at the end of a switchover. The time is None if the operator never saw that writes stopped.
-fn result(unit: &str, without_writes: Option<Duration>) -> String {
-    match without_writes {
-        Some(time) => {
-            format!("{unit} takes writes again, after {:.1} s without writes", time.as_secs_f32())
-        }
-        None => format!("{unit} takes writes; they stopped too briefly for the operator to see it"),
+/// Writes the request, and returns its time. A paused operator would not carry it out, so the primary is evicted then.
+async fn request(
+    session: &Session,
+    shard: &MultiShard,
+    from: &str,
+    to: Option<&str>,
+) -> anyhow::Result<Option<Time>> {
+    if shard.spec.paused {
+        ensure!(
+            to.is_none(),
+            "only the operator can move the primary to a chosen pod; resume the cluster first"
+        );
+        session.api::<Pod>().evict(from, &EvictParams::default()).await.map_err(failed)?;
+        return Ok(None);
     }
+    let at = Time(Timestamp::from_second(Timestamp::now().as_second())?);
+    let spec = json!({ "switchover": { "at": at, "from": from, "to": to } });
+    if shard.labels().contains_key(labels::MANAGED) {
+        patch::<MultigresCluster>(session, &shard.spec.cluster, &spec).await?;
+    } else {
+        patch::<MultiShard>(session, &shard.name_any(), &spec).await?;
+    }
+    Ok(Some(at))
 }
 
-/// The chosen shard, and the pod of its primary. Fails if this pod cannot be evicted without risk.
+/// The chosen shard, and the pod of its primary. Fails if this pod cannot hand over without risk.
 async fn movable_primary(session: &Session, args: &Args) -> anyhow::Result<(MultiShard, String)> {
     let shard = args.choice.one(session, &args.target).await?;
+    args.to.iter().try_for_each(|pod| check_successor(&shard.spec, pod))?;
     let backups = session.api::<MultigresBackup>().list(&ListParams::default()).await.map_err(failed)?;
     let refusal = || format!("cannot switch over {}", about(&shard.spec));
     let primary = movable(&shard, &backups.items).with_context(refusal)?.to_owned();
+    ensure!(args.to.as_ref() != Some(&primary), "{primary} is the primary already");
     Ok((shard, primary))
 }
 
@@ -121,24 +140,32 @@ fn confirmed(question: &str) -> anyhow::Result<bool> {
     Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
 }
 
-fn has_moved(status: &MultiShardStatus, from: &str) -> bool {
-    status.primary.as_deref().is_some_and(|primary| primary != from)
-}
-
-/// The current state of a switchover, as the operator observes it.
-fn step(status: &MultiShardStatus, from: &str) -> String {
-    let writes = match status.serving_writes {
-        Truth::True => "writes are served",
-        Truth::False => "no writes are served",
-        Truth::Unknown => "it is not known if writes are served",
-    };
-    match status.primary.as_deref().filter(|_| has_moved(status, from)) {
-        Some(primary) => format!("{primary} leads, and {writes}"),
-        None => format!("no other instance leads yet, and {writes}"),
+/// The state of a switchover, and true if it has ended. None until the operator has seen the request with this time.
+fn step(shard: &MultiShard, from: &str, at: Option<&Time>) -> Option<(String, bool)> {
+    let status = shard.status.as_ref()?;
+    if let Some(state) = status.switchover.as_ref().filter(|state| Some(&state.at) == at) {
+        return Some((state.message.clone(), state.ended));
     }
+    // After an eviction, or if a later request has replaced this one.
+    let successor =
+        status.primary.as_ref().filter(|pod| *pod != from && status.serving_writes == Truth::True)?;
+    Some((format!("pod {successor} is the primary"), true))
 }
 
-/// The pod of the primary, if the planner would let a rollout evict it.
+/// Fails if a pod cannot become the primary.
+fn check_successor(shard: &MultiShardSpec, pod: &str) -> anyhow::Result<()> {
+    let voters = instances(shard).filter(|(_, pool)| pool.type_ == PoolType::Replica);
+    let voters: Vec<String> = voters.map(|(name, _)| name).collect();
+    ensure!(
+        voters.iter().any(|name| name == pod),
+        "{} cannot be chosen: use one of {}",
+        quote(pod),
+        voters.join(", ")
+    );
+    Ok(())
+}
+
+/// The pod of the primary, if the planner would let it hand over, or let a rollout evict it.
 fn movable<'s>(shard: &'s MultiShard, backups: &[MultigresBackup]) -> anyhow::Result<&'s str> {
     let status = shard.status.clone().unwrap_or_default();
     let ready = condition(&status.conditions, READY);
@@ -152,8 +179,8 @@ fn movable<'s>(shard: &'s MultiShard, backups: &[MultigresBackup]) -> anyhow::Re
     }
     let primary = shard.status.as_ref().and_then(|status| status.primary.as_deref());
     let primary = primary.context("its primary is not known")?;
-    may_go(&ready_state(shard, primary, backups), primary, Purpose::Replace)
-        .map_err(|wait| anyhow!("{wait}"))?;
+    let purpose = if shard.spec.paused { Purpose::Replace } else { Purpose::Switch };
+    may_go(&ready_state(shard, primary, backups), primary, purpose).map_err(|wait| anyhow!("{wait}"))?;
     Ok(primary)
 }
 
@@ -182,7 +209,13 @@ fn ready_state(shard: &MultiShard, primary: &str, backups: &[MultigresBackup]) -
                 ..planner::Pod::default()
             });
         }
-        state.pools.push(Pool { name: name.clone(), set, desired, current: Some(desired), leftover: false });
+        state.pools.push(Pool {
+            name: name.clone(),
+            set,
+            desired,
+            current: Some(desired),
+            ..Pool::default()
+        });
     }
     let of_database = backups.iter().filter(|backup| {
         (&backup.spec.cluster, &backup.spec.database) == (&shard.spec.cluster, &shard.spec.database)
@@ -203,7 +236,6 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::cli::ctl::pods::instances;
 
     fn shard(status: &Value) -> MultiShard {
         let cluster =
@@ -266,29 +298,24 @@ mod tests {
         small.spec.pools.truncate(1);
         small.spec.pools[0].replicas = 2;
         small.status.as_mut().unwrap().primary = instances(&small.spec).next().map(|(name, _)| name);
+        assert!(movable(&small, &[]).is_ok(), "a handover gives up no copy");
+        small.spec.paused = true;
         assert!(movable(&small, &[]).unwrap_err().to_string().contains("durability policy"));
     }
 
     #[test]
-    fn the_time_without_writes_is_printed() {
-        let result = |milliseconds: Option<u64>| result("app", milliseconds.map(Duration::from_millis));
-        assert_eq!(result(Some(4210)), "app takes writes again, after 4.2 s without writes");
-        assert!(result(None).starts_with("app takes writes; "));
-    }
-
-    #[test]
-    fn each_step_is_printed() {
-        let status = |primary: Option<&str>, serving_writes| MultiShardStatus {
-            primary: primary.map(str::to_owned),
-            serving_writes,
-            ..MultiShardStatus::default()
-        };
+    fn only_the_answer_to_this_request_counts() {
+        let at = |minute: &str| format!("2026-11-30T02:{minute}:00Z");
+        let answer = |minute, ended| json!({ "at": at(minute), "ended": ended, "message": "its state" });
         for (status, expected) in [
-            (status(Some("a"), Truth::True), "no other instance leads yet, and writes are served"),
-            (status(None, Truth::False), "no other instance leads yet, and no writes are served"),
-            (status(Some("b"), Truth::Unknown), "b leads, and it is not known if writes are served"),
+            (json!({ "primary": "a", "servingWrites": "True", "switchover": answer("00", true) }), None),
+            (json!({ "primary": "b", "switchover": answer("01", false) }), Some(("its state", false))),
+            (json!({ "primary": "a", "switchover": answer("01", true) }), Some(("its state", true))),
+            (json!({ "primary": "b" }), None),
+            (json!({ "primary": "b", "servingWrites": "True" }), Some(("pod b is the primary", true))),
         ] {
-            assert_eq!(step(&status, "a"), expected);
+            let found = step(&shard(&status), "a", Some(&Time(at("01").parse().unwrap())));
+            assert_eq!(found.as_ref().map(|(step, ended)| (step.as_str(), *ended)), expected, "{status}");
         }
     }
 }

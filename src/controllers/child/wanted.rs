@@ -31,8 +31,18 @@ impl Wanted {
 
     /// Leaves out whatever would add a pod or a volume. Pods that exist are still updated and replaced.
     pub fn hold_new_pods(&mut self, existing: impl Fn(&ObjectKey) -> Option<Observed>) {
+        self.hold_new_pods_of(|_| true, existing);
+    }
+
+    /// Like [`Self::hold_new_pods`], for some of the objects.
+    pub fn hold_new_pods_of(
+        &mut self,
+        is_held: impl Fn(&Manifest) -> bool,
+        existing: impl Fn(&ObjectKey) -> Option<Observed>,
+    ) {
         self.manifests.retain_mut(|manifest| {
-            if manifest.pod_template().is_none() && manifest.resource.kind != "PersistentVolumeClaim" {
+            let adds = manifest.pod_template().is_some() || manifest.resource.kind == "PersistentVolumeClaim";
+            if !adds || !is_held(manifest) {
                 return true;
             }
             let key = manifest.key();

@@ -249,7 +249,7 @@ impl Engine {
             Some(ended) = controllers.join_next() => return Err(unexpected_end("a controller", ended.flatten())),
             Some(ended) = watches.join_next() => return Err(unexpected_end("a watch", ended)),
         }
-        self.context.shards.rewinds.close();
+        self.context.shards.tasks.close();
         let controllers = async {
             while let Some(ended) = controllers.join_next().await {
                 ended.flatten().context("a controller")?;
@@ -257,7 +257,7 @@ impl Engine {
             anyhow::Ok(())
         };
         let (ended, rewound) =
-            tokio::join!(controllers, timeout(REWIND_TIMEOUT, self.context.shards.rewinds.wait()));
+            tokio::join!(controllers, timeout(REWIND_TIMEOUT, self.context.shards.tasks.wait()));
         if rewound.is_err() {
             tracing::warn!("stopping during the rewind of an instance, which may have to be recreated");
         }

@@ -1,10 +1,11 @@
 //! Carries out the decision about a shard. No other code evicts or deletes an instance, or changes a cohort.
 
+use std::time::Duration;
+
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::Resource;
 use kube::api::{Api, ApiResource, DeleteParams, Preconditions};
 use kube::core::Status;
-use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 use multigres_planner::Reason;
@@ -12,21 +13,23 @@ use multigres_planner::shard::{Action, Activity, Cause, Decision, Departure, Out
 
 use super::backups::{self, BackupReport};
 use super::logins::{self, LoginReport};
-use super::memory::Remembered;
 use super::observe::Seen;
 use super::restore::{RestoreReport, while_paused};
 use super::superuser::{self, Review};
+use super::task::{Running, Task};
 use super::{failover, objects, status};
 use crate::controllers::child::{Pass, topology, volumes};
 use crate::controllers::context::Context;
-use crate::controllers::runtime::stores::Waker;
 use crate::events::EventReason;
-use crate::memory::PerObject;
 use crate::metrics::RepairKind;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
-use crate::topology::{Access, Id};
+use crate::topology::{Access, HandoverOrder, Id};
 use crate::{api_error, client};
+
+/// Longest duration of the checkpoint before a handover, and the same while the pod of the primary terminates.
+const CHECKPOINT: Duration = Duration::from_mins(2);
+const HURRIED_CHECKPOINT: Duration = Duration::from_secs(8);
 
 /// The results of a pass, for the status.
 pub struct Done {
@@ -120,6 +123,8 @@ impl Actor<'_> {
         let mut has_ended = true;
         match action {
             Action::End { pod, uid, cause } => has_ended = self.end(pod, uid, cause).await?,
+            Action::HandOver { from, to, cause } => self.hand_over(from, to, cause).await?,
+            Action::Follow(pod) => self.point_reader(pod).await?,
             Action::Free(pod) => {
                 self.leave_cohort(pod).await?;
                 let note = format!(
@@ -185,28 +190,61 @@ impl Actor<'_> {
         Ok(has_ended)
     }
 
+    /// Hands the primary over in the background, so that the status stays true if that takes long.
+    async fn hand_over(&self, from: &str, to: &str, cause: &Cause) -> Result<(), Trouble> {
+        let Self { shard, cx, .. } = *self;
+        let global = topology::of_shard(shard, cx).await?;
+        let Some(running) = Running::begin(shard, cx, Task::Handover) else { return Ok(()) };
+        let checkpoint = if *cause == Cause::Drained { HURRIED_CHECKPOINT } else { CHECKPOINT };
+        let order =
+            HandoverOrder { from: from.to_owned(), to: to.to_owned(), at: cx.clock.now().0, checkpoint };
+        let (topology, events) = (cx.topology.clone(), cx.events.clone());
+        let (spec, about) = (shard.spec.clone(), shard.object_ref(&()));
+        cx.shards.tasks.spawn(async move {
+            let result = topology.hand_over(&global, &spec, &order).await;
+            drop(running);
+            if let Err(why) = result {
+                let note = format!("Pod {} could not hand over to {}: {why}", order.from, order.to);
+                tracing::warn!(note, "a handover failed");
+                events.warning(&about, EventReason::HandoverFailed, note).await;
+            }
+        });
+        let note = format!("Pod {from} hands over to {to}: {cause}");
+        tracing::info!(note, "took a step");
+        // A merged Event would keep the reason of an earlier handover.
+        cx.events.once(&shard.object_ref(&()), EventReason::HandoverStarted, note).await;
+        Ok(())
+    }
+
+    /// Tells a reader about its primary in the background, because one that was a primary is rewound first.
+    async fn point_reader(&self, pod: &str) -> Result<(), Trouble> {
+        let Self { shard, cx, .. } = *self;
+        let (global, id) = self.pooler(pod).await?;
+        let Some(running) = Running::begin(shard, cx, Task::Repair(pod.to_owned())) else { return Ok(()) };
+        let (topology, spec, pod) = (cx.topology.clone(), shard.spec.clone(), pod.to_owned());
+        cx.shards.tasks.spawn(async move {
+            if let Err(error) = topology.point_reader(&global, &spec, &id).await {
+                tracing::warn!(%error, pod, "a reader was not told about its primary");
+            }
+            drop(running);
+        });
+        Ok(())
+    }
+
     /// Rewinds an instance in the background, because this compares all of its data.
     async fn rewind(&self, pod: &str) -> Result<(), Trouble> {
         let Self { shard, cx, state } = *self;
         let (global, id) = self.pooler(pod).await?;
-        let Some(uid) =
-            state.living(pod).filter(|_| !cx.shards.rewinds.is_closed()).map(|pod| pod.uid.clone())
-        else {
-            return Ok(());
-        };
-        let rewinding =
-            Rewinding::begin(shard, pod, cx.shards.shards.clone(), cx.stores.shards.waker.clone());
+        let Some(uid) = state.living(pod).map(|pod| pod.uid.clone()) else { return Ok(()) };
+        let Some(running) = Running::begin(shard, cx, Task::Repair(pod.to_owned())) else { return Ok(()) };
         let (topology, events, metrics, clock) =
             (cx.topology.clone(), cx.events.clone(), cx.metrics.clone(), cx.clock);
         let (spec, about, pod) = (shard.spec.clone(), shard.object_ref(&()), pod.to_owned());
         tracing::info!(pod, "the instance does not follow the primary; rewinding it");
-        cx.shards.rewinds.spawn(async move {
+        cx.shards.tasks.spawn(async move {
             let result = topology.rewind_pooler(&global, &spec, &id).await;
             let is_supported = !result.as_ref().is_err_and(crate::topology::Error::is_unimplemented);
-            rewinding.shards.update(&rewinding.uid, |known| {
-                known.planner.note_rewind(&uid, is_supported, clock.moment());
-            });
-            drop(rewinding);
+            running.end(|known| known.planner.note_rewind(&uid, is_supported, clock.moment()));
             match result {
                 Ok(()) => {
                     metrics.repaired(RepairKind::Rewound);
@@ -262,6 +300,11 @@ impl Actor<'_> {
                 let note = format!("The pooler of pod {pod} was removed from the topology");
                 self.tell(pod, EventReason::PoolerRemoved, note).await;
             }
+            Departure::Former(id) => {
+                let global = topology::of_shard(self.shard, self.cx).await?;
+                let removed = self.cx.topology.remove_pooler(&global, &self.shard.spec, &id.into()).await;
+                removed.map_err(|error| topology::trouble(&error))?;
+            }
             Departure::Ended(pod) => {
                 self.leave_cohort(pod).await?;
                 let note =
@@ -310,28 +353,6 @@ impl Actor<'_> {
     }
 }
 
-/// Marks a pod as being rewound until it is dropped, also after a panic.
-struct Rewinding {
-    shards: PerObject<Remembered>,
-    uid: String,
-    waker: Waker<MultiShard>,
-    shard: ObjectRef<MultiShard>,
-}
-
-impl Rewinding {
-    fn begin(shard: &MultiShard, pod: &str, shards: PerObject<Remembered>, waker: Waker<MultiShard>) -> Self {
-        shards.update(shard.uid_str(), |known| known.rewinding = Some(pod.to_owned()));
-        Self { shards, uid: shard.uid_str().to_owned(), waker, shard: ObjectRef::from_obj(shard) }
-    }
-}
-
-impl Drop for Rewinding {
-    fn drop(&mut self) {
-        self.shards.update(&self.uid, |known| known.rewinding = None);
-        self.waker.wake(self.shard.clone());
-    }
-}
-
 /// True if a pod terminates because of a call.
 fn terminates(pod: &str, result: kube::Result<()>) -> Result<bool, Trouble> {
     match result {
@@ -357,37 +378,24 @@ fn is_refused_by_budget(status: &Status) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use tokio_util::sync::CancellationToken;
-
     use super::*;
-    use crate::memory::Memories;
 
     #[test]
     fn no_other_controller_disrupts_instances() {
         crate::sources::each(|name, text| {
             if name.starts_with("src/controllers") && name != "src/controllers/shard/act.rs" {
-                for call in ["evict(", "remove_from_cohort(", "remove_pooler(", "rewind_pooler(", ".scale("] {
+                for call in [
+                    "evict(",
+                    "remove_from_cohort(",
+                    "remove_pooler(",
+                    "rewind_pooler(",
+                    "hand_over(",
+                    ".scale(",
+                ] {
                     assert!(!text.contains(call), "{name} calls {call}");
                 }
             }
         });
-    }
-
-    #[tokio::test]
-    async fn a_panic_ends_a_rewind() {
-        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
-        let shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
-        let shards = PerObject::new(&Memories::default(), "shards");
-        let rewinding =
-            Rewinding::begin(&shard, "a-0", shards.clone(), Waker::for_tests(&CancellationToken::new()).0);
-        let rewound = || shards.update(shard.uid_str(), |known| known.rewinding.clone());
-        assert_eq!(rewound().as_deref(), Some("a-0"));
-        let task = tokio::spawn(async move {
-            let _rewinding = rewinding;
-            panic!("whatever it may be");
-        });
-        assert!(task.await.unwrap_err().is_panic());
-        assert_eq!(rewound(), None);
     }
 
     #[test]

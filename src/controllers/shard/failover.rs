@@ -8,22 +8,29 @@ mod calls;
 pub mod memory;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use kube::runtime::reflector::ObjectRef;
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
+use multigres_crds::labels;
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 use parking_lot::Mutex;
+use tokio::time::{sleep, timeout};
 
-use self::calls::{ElectionState, Failover, call_until_led, election};
+use self::calls::{CALL_INTERVAL, ElectionState, Failover, call_until_led, election};
 use self::memory::{Leader, UnderWay};
 use super::observe;
+use super::task::Task;
 use crate::controllers::child::topology;
 use crate::controllers::context::Context;
 use crate::events::EventReason;
 use crate::metrics::ShardFacts;
 use crate::observe::{Change, ObjectKey, Observed};
 use crate::topology::{Access, Roles};
+
+/// Time after which a terminating pod no longer waits for a handover.
+const HELD: Duration = Duration::from_secs(45);
 
 /// Records the primary of a shard, and publishes an Event if it has changed. If no primary is known, the last one
 /// is kept.
@@ -75,8 +82,11 @@ pub fn on_change(cx: &Arc<Context>, change: &Change) {
 /// Calls an orchestrator until it has replaced the primary.
 async fn recover(cx: Arc<Context>, leader: Leader, pod: ObjectKey) {
     let _under_way = UnderWay { failovers: &cx.shards.failovers, leader: &leader };
-    cx.shards.facts.update(&leader.shard_uid, ShardFacts::count_failover);
     if let Some(shard) = cx.stores.shards.get(&leader.shard) {
+        if timeout(HELD, is_handed_over(&cx, &shard, &leader, &pod)).await == Ok(true) {
+            return;
+        }
+        cx.shards.facts.update(&leader.shard_uid, ShardFacts::count_failover);
         tracing::info!(pod = %pod.name, "the pod of the primary is terminating; multiorch is told");
         let note = format!(
             "Pod {} of the primary is terminating; multiorch was asked to elect another one",
@@ -87,6 +97,26 @@ async fn recover(cx: Arc<Context>, leader: Leader, pod: ObjectKey) {
         let told = cx.events.of_pod(&about, &pod.name, EventReason::FailoverTriggered, note);
         tokio::join!(run_failover(&cx, &shard, &leader, &pod), told);
     }
+}
+
+/// Waits while a terminating primary still serves or hands over, because an orchestrator that is called would compete
+/// with the handover. True if the shard has a new primary by then.
+async fn is_handed_over(cx: &Context, shard: &MultiShard, leader: &Leader, pod: &ObjectKey) -> bool {
+    let waits = |pod: Observed| pod.deleting && pod.has_label(labels::AWAITS_HANDOVER, "true");
+    let is_under_way = || cx.shards.with(shard, |known| known.task == Some(Task::Handover));
+    while cx.objects.get(pod).is_some_and(waits) || is_under_way() {
+        let Ok(global) = topology::of_shard(shard, cx).await else { break };
+        let was_under_way = is_under_way();
+        let roles = cx.topology.roles(&global, &shard.spec).await;
+        if election(leader, &roles) == ElectionState::Won {
+            return roles.primary.as_deref() != Some(pod.name.as_str());
+        }
+        if !roles.is_led() && !was_under_way && !is_under_way() {
+            break;
+        }
+        sleep(CALL_INTERVAL).await;
+    }
+    false
 }
 
 async fn run_failover(cx: &Context, shard: &MultiShard, leader: &Leader, pod: &ObjectKey) {

@@ -13,6 +13,7 @@ use super::failover::memory::Failovers;
 use super::logins::CheckedLogins;
 use super::readiness::ReadySince;
 use super::superuser::memory::KnownPassword;
+use super::task::Task;
 use crate::controllers::runtime::reported::Reported;
 use crate::controllers::runtime::stores::Waker;
 use crate::memory::{Memories, PerObject};
@@ -22,8 +23,8 @@ use crate::metrics::{Metrics, ShardFacts};
 pub struct Memory {
     /// Facts about the shards, for metrics.
     pub facts: PerObject<ShardFacts>,
-    /// Running rewinds of instances. Closed when the operator stops, so that no new one starts.
-    pub rewinds: TaskTracker,
+    /// Running rewinds and handovers. Closed when the operator stops, so that no new one starts.
+    pub tasks: TaskTracker,
     pub(super) shards: PerObject<Remembered>,
     pub(super) backups: Arc<Backups>,
     pub(super) failovers: Failovers,
@@ -34,8 +35,8 @@ pub struct Memory {
 #[derive(Default)]
 pub(super) struct Remembered {
     pub planner: ShardMemory,
-    /// The pod that is being rewound.
-    pub rewinding: Option<String>,
+    /// The work on its instances that runs in the background.
+    pub task: Option<Task>,
     /// True if the shard had data at some time.
     pub had_data: bool,
     pub password: KnownPassword,
@@ -57,7 +58,7 @@ impl Memory {
     pub fn new(memories: &Memories, waker: Waker<MultiShard>, metrics: &Metrics) -> Self {
         Self {
             facts: PerObject::new(memories, "shard facts"),
-            rewinds: TaskTracker::new(),
+            tasks: TaskTracker::new(),
             shards: PerObject::new(memories, "shards"),
             backups: Arc::new(Backups::new(memories, waker.clone(), metrics.backups())),
             failovers: Failovers::new(memories, waker),

@@ -42,6 +42,12 @@ pub async fn apply(
     if backups::foreign_prefix(shard, cx).is_some() {
         wanted.hold_new_pods(|key| cx.objects.get(key));
     }
+    // A reader without data would initialize a new shard, because it does not share the locks of the voters.
+    if !cx.topology.is_absent() && !seen.state.roles.is_led() {
+        let readers = shard.spec.pools.iter().filter(|pool| shard.spec.has_readers_in(pool));
+        let sets: Vec<String> = readers.map(|pool| shard.spec.names().pool(&pool.name)).collect();
+        wanted.hold_new_pods_of(|manifest| sets.contains(&manifest.name), |key| cx.objects.get(key));
+    }
     if !may_start {
         // A volume without a password would look as if the password of its data was lost.
         wanted.hold(&["StatefulSet", "PersistentVolumeClaim"]);

@@ -2,15 +2,19 @@
 
 mod instances;
 
+use std::time::Duration;
+
 use multigres_crds::kind::StoredObject;
-use multigres_crds::labels;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
-use multigres_planner::shard::{Backups, NewRoot, ShardState};
+use multigres_crds::{defaults, labels};
+use multigres_planner::shard::{Backups, Handovers, NewRoot, ShardState};
 
 use self::instances::Instances;
 pub use self::instances::pods;
 use super::backups;
 use super::superuser::{self, Review};
+use super::task::Task;
 use crate::build::Manifest;
 use crate::controllers::child::{topology, volumes};
 use crate::controllers::context::Context;
@@ -30,10 +34,9 @@ pub struct Seen {
 /// Observes a shard. The slow questions come first, so that the roles and the pods are the newest facts.
 pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> Seen {
     let password = superuser::review(shard, cx).await;
-    // Read before the roles, which then show the result of a rewind that has just ended.
-    let (needs_backup, rewinding) = cx
-        .shards
-        .with(shard, |known| (known.planner.needs_backup(cx.clock.moment()), known.rewinding.clone()));
+    // Read before the roles, which then show the result of a task that has just ended.
+    let (needs_backup, task) =
+        cx.shards.with(shard, |known| (known.planner.needs_backup(cx.clock.moment()), known.task.clone()));
     let restorable = if needs_backup { Some(restorable(shard, cx).await) } else { None };
     let roles = roles(shard, cx).await;
     let Instances { pools, pods, is_stale, rewritten } = Instances::of(shard, cx, manifests);
@@ -55,11 +58,30 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         roles,
         password: password.state(),
         growth: volumes::growing(shard, cx),
-        rewinding,
+        handovers: handovers(shard, task == Some(Task::Handover)),
+        rolls_pairs: shard.spec.pods.has(Feature::PairRollouts),
+        rewinding: if let Some(Task::Repair(pod)) = task { Some(pod) } else { None },
         foreign: backups::stranger(shard, cx).map(|trouble| (trouble.reason, trouble.message)),
         backups: Backups { restorable, ..backups::observe(shard, cx) },
     };
     Seen { state, password, rewritten }
+}
+
+fn handovers(MultiShard { spec, status, .. }: &MultiShard, is_under_way: bool) -> Handovers {
+    let ended = status.as_ref().and_then(|status| status.switchover.as_ref()).filter(|state| state.ended);
+    let after = spec.primary_preference.as_ref().and_then(|preference| preference.after_seconds);
+    Handovers {
+        is_under_way,
+        request: spec
+            .switchover
+            .as_deref()
+            .filter(|request| ended.is_none_or(|ended| ended.at != request.at))
+            .cloned(),
+        failback_after: Duration::from_secs(
+            after.unwrap_or(defaults::FAILBACK_SECONDS).unsigned_abs().into(),
+        ),
+        gap: if spec.pods.has(Feature::Handovers) { Duration::ZERO } else { Duration::from_mins(1) },
+    }
 }
 
 async fn roles(shard: &MultiShard, cx: &Context) -> Roles {

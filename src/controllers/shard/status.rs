@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
-use multigres_planner::shard::{Decision, ShardState, Wait};
+use multigres_planner::shard::{Answer, Decision, ShardState, Wait};
 
 use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
@@ -34,6 +34,7 @@ pub struct Findings {
     /// Version of the password Secret that pods are to be started with.
     password_version: Option<String>,
     bucket_credentials: Option<ReadSecret>,
+    switchover: Option<Answer>,
 }
 
 /// Summarizes a pass.
@@ -71,6 +72,8 @@ pub async fn report(
     };
     let is_busy = (decision.rollout_wait.is_some() && !state.is_paused)
         || decision.proven_roles.is_some()
+        || state.handovers.is_under_way
+        || decision.switchover.is_some()
         || (is_changing && troubles.is_empty());
     let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
     let report = Report {
@@ -90,6 +93,7 @@ pub async fn report(
         logins: logins.roles,
         password_version: cx.shards.with(shard, |known| known.password.version.clone()),
         bucket_credentials: startup_secrets::bucket_credentials(shard, cx).await,
+        switchover: decision.switchover,
     };
     (findings, report)
 }
@@ -135,7 +139,14 @@ pub fn status(
         (pool.name.clone(), PoolStatus { desired_instances: pool.replicas, ready_instances })
     };
     let before = shard.status.clone().unwrap_or_default();
+    let switchover = shard.spec.switchover.as_ref().and_then(|request| match findings.switchover {
+        Some(Answer { has_ended, message }) => {
+            Some(SwitchoverStatus { at: request.at.clone(), ended: has_ended, message })
+        }
+        None => before.switchover,
+    });
     MultiShardStatus {
+        switchover,
         observed_generation: parts.observed_generation,
         conditions: parts.conditions,
         desired_instances: survey.desired(),

@@ -67,6 +67,8 @@ pub struct S3Backup {
 pub struct DurabilityPolicy {
     #[prost(string, tag = "1")]
     pub policy_name: ::prost::alloc::string::String,
+    #[prost(int64, tag = "2")]
+    pub policy_version: i64,
     #[prost(enumeration = "QuorumType", tag = "3")]
     pub quorum_type: i32,
     #[prost(int32, tag = "4")]
@@ -237,17 +239,36 @@ pub struct ConsensusStatus {
     pub id: ::core::option::Option<Id>,
 }
 /// A promise to an orchestrator not to follow leaders with a lower term.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct TermRevocation {
     /// The lowest term that the pooler still accepts.
     #[prost(int64, tag = "1")]
     pub revoked_below_term: i64,
+    #[prost(message, optional, tag = "2")]
+    pub accepted_coordinator_id: ::core::option::Option<Id>,
+    /// Tells two attempts of a coordinator apart.
+    #[prost(message, optional, tag = "3")]
+    pub coordinator_initiated_at: ::core::option::Option<Timestamp>,
+    /// The rule that the coordinator wants to replace.
+    #[prost(message, optional, tag = "4")]
+    pub outgoing_rule: ::core::option::Option<RuleNumber>,
+}
+/// The same as google.protobuf.Timestamp.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Timestamp {
+    #[prost(int64, tag = "1")]
+    pub seconds: i64,
+    #[prost(int32, tag = "2")]
+    pub nanos: i32,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct PoolerPosition {
     /// The newest rule that PostgreSQL has written.
     #[prost(message, optional, tag = "1")]
     pub rule: ::core::option::Option<ShardRule>,
+    /// The end of its WAL.
+    #[prost(string, tag = "2")]
+    pub lsn: ::prost::alloc::string::String,
 }
 /// Leader and cohort of a shard.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -259,6 +280,12 @@ pub struct ShardRule {
     /// Members whose copies of a commit count.
     #[prost(message, repeated, tag = "3")]
     pub cohort_members: ::prost::alloc::vec::Vec<Id>,
+    #[prost(message, optional, tag = "4")]
+    pub durability_policy: ::core::option::Option<DurabilityPolicy>,
+    #[prost(message, optional, tag = "5")]
+    pub coordinator_id: ::core::option::Option<Id>,
+    #[prost(message, optional, tag = "6")]
+    pub creation_time: ::core::option::Option<Timestamp>,
 }
 /// Later rules have higher numbers. The fields are compared in their order.
 #[derive(PartialOrd, Ord)]
@@ -283,6 +310,56 @@ pub struct UpdateConsensusRuleRequest {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct UpdateConsensusRuleResponse {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RecruitRequest {
+    #[prost(message, optional, tag = "1")]
+    pub term_revocation: ::core::option::Option<TermRevocation>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RecruitResponse {
+    #[prost(message, optional, tag = "1")]
+    pub consensus_status: ::core::option::Option<ConsensusStatus>,
+}
+/// The PostgreSQL of a pooler.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PoolerAddress {
+    #[prost(message, optional, tag = "1")]
+    pub id: ::core::option::Option<Id>,
+    #[prost(string, tag = "2")]
+    pub host: ::prost::alloc::string::String,
+    #[prost(int32, tag = "3")]
+    pub postgres_port: i32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct CoordinatorProposal {
+    #[prost(message, optional, tag = "1")]
+    pub term_revocation: ::core::option::Option<TermRevocation>,
+    #[prost(message, optional, tag = "2")]
+    pub proposal_leader: ::core::option::Option<PoolerAddress>,
+    #[prost(message, optional, tag = "3")]
+    pub proposed_rule: ::core::option::Option<ShardRule>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ProposeRequest {
+    #[prost(message, optional, tag = "1")]
+    pub proposal: ::core::option::Option<CoordinatorProposal>,
+    #[prost(string, tag = "2")]
+    pub reason: ::prost::alloc::string::String,
+    /// The recruited members.
+    #[prost(message, repeated, tag = "3")]
+    pub accepted_node_ids: ::prost::alloc::vec::Vec<Id>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ProposeResponse {}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SetTermPrimaryRequest {
+    #[prost(message, optional, tag = "1")]
+    pub leader: ::core::option::Option<PoolerAddress>,
+    #[prost(message, optional, tag = "2")]
+    pub rule: ::core::option::Option<ShardRule>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetTermPrimaryResponse {}
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct RewindToSourceRequest {
     /// The primary.

@@ -23,6 +23,7 @@ fn says(name: &str, leader: &str, term: i64, subterm: i64) -> ObservedPooler {
         rule_number: Some(RuleNumber { coordinator_term: term, leader_subterm: subterm }),
         leader_id: Some(id(leader)),
         cohort_members: COHORT.map(id).into(),
+        ..ShardRule::default()
     };
     let streaming = StandbyReplicationStatus {
         wal_receiver_status: "streaming".to_owned(),
@@ -37,7 +38,7 @@ fn says(name: &str, leader: &str, term: i64, subterm: i64) -> ObservedPooler {
         postgres_action: 0,
         postgres_ready: true,
     };
-    let position = PoolerPosition { rule: Some(rule) };
+    let position = PoolerPosition { rule: Some(rule), ..PoolerPosition::default() };
     let consensus = ConsensusStatus {
         current_position: Some(position),
         id: Some(id(name)),
@@ -356,7 +357,7 @@ proptest! {
 /// A standby after an abandoned recruitment: it has promised a term, and is configured to follow `primary`.
 fn recruited(mut observed: ObservedPooler, below_term: i64, primary: &str) -> ObservedPooler {
     let answer = observed.answer.as_mut().unwrap();
-    let revocation = TermRevocation { revoked_below_term: below_term };
+    let revocation = TermRevocation { revoked_below_term: below_term, ..TermRevocation::default() };
     answer.consensus_status.as_mut().unwrap().term_revocation = Some(revocation);
     let host = PrimaryConnInfo { host: primary.to_owned() };
     answer.status.as_mut().unwrap().replication_status = Some(StandbyReplicationStatus {

@@ -14,14 +14,24 @@ use super::volumes::data_claim;
 use crate::bench::Bench;
 use crate::cluster::{Cluster, PATIENCE, Seen};
 use crate::episode::Episode;
+use crate::patients::Patients;
 
+/// A paused operator does not hand over. So the pod ends after its wait, and the orchestrators elect a primary.
 pub async fn a_deleted_primary_is_replaced(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, _) = bench.cluster().await?;
     let primary = primary(cluster).await?;
     let episode = Episode::begin(cluster, "the primary's pod deleted");
+    set_paused(cluster, "true").await?;
+    cluster.until("the shard is paused", |seen| seen.shard().is_some_and(|shard| shard.spec.paused)).await?;
     cluster.show(&["delete", "pod", &primary, "--wait=false"]).await?;
     another_primary(cluster, &primary).await?;
+    set_paused(cluster, "null").await?;
     episode.end(cluster).await
+}
+
+async fn set_paused(cluster: &Cluster, value: &str) -> anyhow::Result<()> {
+    let (name, patch) = (cluster.manifest.cluster, format!(r#"{{"spec":{{"paused":{value}}}}}"#));
+    cluster.show(&["patch", "multigrescluster", name, "--type=merge", "-p", &patch]).await.map(drop)
 }
 
 /// `kill -9` of the postmaster. The container continues, and either restarts PostgreSQL or leaves the lead to a
@@ -89,7 +99,7 @@ async fn data_volume(cluster: &Cluster, pod: &Pod) -> anyhow::Result<Option<Stri
 }
 
 /// Evictions as `kubectl drain` requests them. The disruption budget allows one, and refuses the next until the
-/// first instance is back.
+/// first instance is back. The primary hands over, so no statement fails.
 pub async fn a_drain_evicts_one_instance_at_a_time(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, _) = bench.cluster().await?;
     let seen = cluster.see().await?;
@@ -97,10 +107,12 @@ pub async fn a_drain_evicts_one_instance_at_a_time(bench: &mut Bench) -> anyhow:
     let standby = seen.standby().context("there is a standby")?;
     cluster.show(&["get", "pdb"]).await?;
     let episode = Episode::begin(cluster, "the primary evicted, and a second eviction refused");
+    let patients = Patients::start(cluster.journal.gateway()).await?;
     ensure!(evict(cluster, &primary).await?, "the first eviction was refused");
     ensure!(!evict(cluster, &standby).await?, "two instances were evicted at once");
     another_primary(cluster, &primary).await?;
-    episode.end(cluster).await
+    episode.end(cluster).await?;
+    patients.finish(&cluster.report, "a drain of the primary").await.map(drop)
 }
 
 async fn evict(cluster: &Cluster, pod: &str) -> anyhow::Result<bool> {

@@ -10,6 +10,7 @@ pub mod external;
 pub mod failover;
 mod failures;
 mod forced;
+mod handover;
 mod hang;
 mod internal_tls;
 mod logins;
@@ -59,6 +60,7 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
         cell_etcd::NAMESPACE,
         etcd::NAMESPACE,
         external::NAMESPACE,
+        handover::NAMESPACE,
         internal_tls::NAMESPACE,
         neighbors::NAMESPACE,
         network_policies::NAMESPACE,
@@ -108,6 +110,8 @@ pub const SCENARIOS: &[Scenario] = &[
         "An isolated primary writes WAL that no standby has"
     ),
     scenario!(failover::a_drain_evicts_one_instance_at_a_time, "kubectl drain evicts two instances"),
+    soak!(handover::the_primary_moves_without_a_failed_statement, "Switchovers in a row"),
+    scenario!(handover::clients_reach_postgresql_directly, "Direct access, and a long statement"),
     scenario!(plugin::kubectl_multigres_manages_a_database, "kubectl multigres manages a database"),
     scenario!(failures::databases_survive_a_kubelet_restart, "The kubelet is killed"),
     long!(failures::databases_survive_an_outage_of_etcd, "etcd is unreachable for a minute"),
@@ -190,6 +194,10 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(shards::the_proposals_shards_serve, "The sharded manifest of the proposal"),
     long!(shards::each_shard_is_restored_from_a_volume, "Shards fail over, and are restored from volumes"),
     long!(shards::each_shard_is_restored_from_a_bucket, "Shards fail over, and are restored from a bucket"),
+    Scenario {
+        soaks: true,
+        ..long!(handover::two_voters_and_a_reader_are_rolled_out, "A shard has two voters and a reader")
+    },
     long!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
     long!(internal_tls::a_cluster_works_with_internal_tls, "TLS between the components"),
     long!(network_policies::other_namespaces_reach_only_gateways, "Pods of other namespaces connect"),

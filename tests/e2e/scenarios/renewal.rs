@@ -15,6 +15,7 @@ use crate::cluster::{INTERVAL, Manifest, POSTGRES};
 use crate::connection::Connection;
 use crate::episode::Episode;
 use crate::journal::{Gateway, Journal};
+use crate::patients::Patients;
 
 const CELL: &str = "us-west-2";
 const SECRET: &str = "gateway-certificate";
@@ -50,6 +51,9 @@ pub async fn clients_get_a_renewed_certificate(bench: &mut Bench) -> anyhow::Res
     ensure!(renewed.connect().await.is_err(), "the first certificate has the name of the renewed one");
 
     journal.mark();
+    // These write through the gateway that is replaced, and renew their sessions before it stops waiting for them.
+    let verifying = without_tls.clone().verifying(&trusted, &host)?;
+    let patients = Patients::with_lifetime(verifying, Duration::from_secs(20)).await?;
     let began = Instant::now();
     store(&kubectl, namespace, &authority.server_named(&[&host, &further])?).await?;
     let replaced = async {
@@ -60,6 +64,9 @@ pub async fn clients_get_a_renewed_certificate(bench: &mut Bench) -> anyhow::Res
     timeout(RENEWAL, replaced).await.context("the gateway keeps its former certificate")?;
     cluster.report.time("From a renewed certificate in its Secret to the gateway", began.elapsed());
     written(cluster, &journal).await?;
+    // The former gateway has ended by then.
+    sleep(Duration::from_secs(80)).await;
+    patients.finish(&cluster.report, "the replacement of a gateway").await?;
     ensure!(without_tls.connect().await.is_err(), "the gateway accepts clients without TLS");
     let record = finish(cluster, journal, "the client with TLS").await?;
     let refused = record.failures.keys().find(|error| error.contains("certificate"));

@@ -9,6 +9,7 @@ use crate::bench::{Bench, delete_namespace, two_cells};
 use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, Seen, create_namespace, is_ready};
 use crate::consensus::Consensus;
 use crate::episode::Episode;
+use crate::patients::Patients;
 
 /// Namespace of a cluster that is never Ready.
 pub const NAMESPACE: &str = "exporters";
@@ -85,7 +86,9 @@ pub async fn a_new_image_is_rolled_out(bench: &mut Bench) -> anyhow::Result<()> 
             "multiPooler: \"localhost/multigres/multigres:v0.1.0-b\"",
         ),
     ];
+    let patients = Patients::start(cluster.journal.gateway()).await?;
     Box::pin(rolled_out(cluster, "new images of postgres and pooler", &images)).await?;
+    patients.finish(&cluster.report, "a rollout").await?;
     let seen = cluster.see().await?;
     let wrong: Vec<_> = seen
         .pods

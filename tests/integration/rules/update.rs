@@ -37,6 +37,12 @@ pub const CASES: &[Stored] = &[
                     "cannot be changed from 3 to 5: changing etcd's membership is not implemented",
                 )],
             ),
+            ("U19", |c| primaries::switch(c, "zone-a-replica"), &[]),
+            (
+                "U19",
+                |c| primaries::switch(c, "reports"),
+                &[("Invalid", "spec.switchover.to", "cannot take over")],
+            ),
             ("U16", |c| c["spec"]["databases"]["templates"].as_array_mut().unwrap().reverse(), &[]),
             ("U16", |c| without(&mut c["spec"], "databases"), &[]),
             (

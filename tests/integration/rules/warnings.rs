@@ -151,11 +151,9 @@ pub const CREATED: &[Warned] = &[
     ),
     (
         "W07",
+        |c| c["spec"]["workloadRevision"] = json!(5),
+        "readOnly pool \"reports\" of \"full\" may become primary: set workloadRevision to 6",
         nothing,
-        "readOnly pool \"reports\" of \"full\" may become primary: Multigres does not support the type yet",
-        |c| {
-            pool(c, 1)["type"] = json!("replica");
-        },
     ),
     (
         "W08",

@@ -118,6 +118,8 @@ blocks! {
     peers: Peers([NetworkPolicyPeer]),
     /// Time between two scrapes.
     interval: Interval(str),
+    /// Time after which a gateway cancels a statement.
+    timeout: Timeout(str),
 }
 
 /// A callback for each block.
@@ -204,6 +206,9 @@ fn cells<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
                 gateway_service(&path.field("service"), service, visit);
             }
             gateway_tls(&path, gateway.tls.as_ref(), visit);
+            if let Some(timeout) = &gateway.statement_timeout {
+                visit(&path.field("statementTimeout"), Field::Timeout(timeout));
+            }
         }
         if let Some(etcd) = cell.spec.topo_server.as_ref().and_then(|topology| topology.managed_spec.as_ref())
         {

@@ -2,6 +2,7 @@
 
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{MAX_WAL_SENDERS, TableGroupSource, section_is_managed, topology_is_managed};
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultigresClusterSpec, PoolType};
 
 use crate::document::path::Path;
@@ -73,15 +74,18 @@ fn few_instances(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// Multigres does not support read-only pools yet and may elect a primary in one.
+    /// Before `workloadRevision` 6, the orchestrators may elect a primary in a `readOnly` pool.
     W07 = cluster: read_only_pools
 );
 
 fn read_only_pools(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    if Feature::Readers.is_in(cx.new.spec().workload_revision) {
+        return;
+    }
     for (database, group) in cx.new.groups() {
         for pool in group.pools.iter().filter(|pool| pool.type_ == PoolType::ReadOnly) {
             report.warn(format!(
-                "readOnly pool {} of {} may become primary: Multigres does not support the type yet",
+                "readOnly pool {} of {} may become primary: set workloadRevision to 6",
                 quote(&pool.name),
                 quote(&database.template.name)
             ));
@@ -160,12 +164,13 @@ mod tests {
         );
         create(
             "W07",
-            &[(
-                vec![],
-                &[
-                    "readOnly pool \"reports\" of \"full\" may become primary: Multigres does not support the type yet",
-                ],
-            )],
+            &[
+                (
+                    vec![],
+                    &["readOnly pool \"reports\" of \"full\" may become primary: set workloadRevision to 6"],
+                ),
+                (vec![edit("/spec", "/workloadRevision", json!(6))], &[]),
+            ],
         );
     }
 

@@ -106,6 +106,15 @@ spec:
               multiGateway:
                 description: The gateway, through which PostgreSQL clients connect.
                 properties:
+                  drainSeconds:
+                    description: |-
+                      Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
+                      `workloadRevision` 6.
+                    format: int32
+                    maximum: 3600.0
+                    minimum: 0.0
+                    nullable: true
+                    type: integer
                   image:
                     description: Image of multigateway.
                     maxLength: 512
@@ -179,6 +188,14 @@ spec:
                         nullable: true
                         type: string
                     type: object
+                  statementTimeout:
+                    description: |-
+                      Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`, and `30s`
+                      before `workloadRevision` 6.
+                    maxLength: 16
+                    minLength: 1
+                    nullable: true
+                    type: string
                   tls:
                     description: TLS for PostgreSQL clients.
                     nullable: true
@@ -1002,6 +1019,12 @@ spec:
                     nullable: true
                     type: integer
                 type: object
+              readersCell:
+                description: The cell whose `readOnly` pools the port for reads prefers. Without it, the gateway does not see such pools.
+                maxLength: 63
+                minLength: 1
+                nullable: true
+                type: string
               serviceAccountName:
                 description: Service account of the pods.
                 maxLength: 253

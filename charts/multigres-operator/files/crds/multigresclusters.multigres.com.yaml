@@ -874,6 +874,15 @@ spec:
                               description: The gateway, through which PostgreSQL clients connect.
                               nullable: true
                               properties:
+                                drainSeconds:
+                                  description: |-
+                                    Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
+                                    `workloadRevision` 6.
+                                  format: int32
+                                  maximum: 3600.0
+                                  minimum: 0.0
+                                  nullable: true
+                                  type: integer
                                 image:
                                   description: "Image of multigateway. Default: `cells.multiGatewayImage`."
                                   maxLength: 512
@@ -951,6 +960,14 @@ spec:
                                       nullable: true
                                       type: string
                                   type: object
+                                statementTimeout:
+                                  description: |-
+                                    Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`, and `30s`
+                                    before `workloadRevision` 6.
+                                  maxLength: 16
+                                  minLength: 1
+                                  nullable: true
+                                  type: string
                                 tls:
                                   description: TLS for PostgreSQL clients.
                                   nullable: true
@@ -1936,6 +1953,17 @@ spec:
                                   nullable: true
                                   type: array
                               type: object
+                            directAccess:
+                              description: Connections to PostgreSQL itself, for dumps, replication and bulk loads.
+                              nullable: true
+                              properties:
+                                enabled:
+                                  description: |-
+                                    Adds the address of the instances to the connection Secrets, and lets the clients of the gateways connect to
+                                    it. If the gateways have a certificate, the instances restart to get it. Default: false.
+                                  nullable: true
+                                  type: boolean
+                              type: object
                             durabilityPolicy:
                               description: "Copies of a commit that are needed before it is acknowledged. Default: `AT_LEAST_2`. Cannot be changed."
                               enum:
@@ -2090,9 +2118,7 @@ spec:
                                     maxLength: 63
                                     type: string
                                   primary:
-                                    description: |-
-                                      The pool in which the primary should run. Set it in exactly one entry. Multigres v0.1.0 may still elect an
-                                      instance of another pool.
+                                    description: The pool in which the primary should run. Set it in exactly one entry. See `primaryPreference`.
                                     nullable: true
                                     properties:
                                       dataVolumeClaimTemplate:
@@ -3552,6 +3578,32 @@ spec:
                                   nullable: true
                                   type: string
                               type: object
+                            primaryPreference:
+                              description: |-
+                                The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the
+                                `primary` pool of the short form.
+                              nullable: true
+                              properties:
+                                afterSeconds:
+                                  description: "Seconds for which the shard must be healthy first. They double with each move within a day. Default: 300."
+                                  format: int32
+                                  maximum: 86400.0
+                                  minimum: 10.0
+                                  nullable: true
+                                  type: integer
+                                cells:
+                                  description: The preferred cells.
+                                  items:
+                                    type: string
+                                  maxItems: 20
+                                  type: array
+                                pools:
+                                  description: The preferred pools. Without cells and pools, the `primary` pool of the short form is preferred.
+                                  items:
+                                    type: string
+                                  maxItems: 20
+                                  type: array
+                              type: object
                             replaceLostInstances:
                               description: |-
                                 Deletes the data volume of an instance that can no longer follow the primary, and restores a new one from
@@ -4480,8 +4532,8 @@ spec:
                                               type: string
                                             type:
                                               description: |-
-                                                `replica`: its instances can become the primary. `readOnly`: they should not, but Multigres v0.1.0 may still
-                                                elect one.
+                                                `replica`: its instances can become the primary. `readOnly`: they only serve reads, and do not count for
+                                                commits. Before `workloadRevision` 6, they may still be elected.
                                               enum:
                                               - replica
                                               - readOnly
@@ -6101,6 +6153,29 @@ spec:
                 format: date-time
                 nullable: true
                 type: string
+              switchover:
+                description: Moves the primary of one shard, without a failed statement. `kubectl multigres switchover` sets this.
+                nullable: true
+                properties:
+                  at:
+                    description: The current time. The request is carried out once, within five minutes.
+                    format: date-time
+                    type: string
+                  from:
+                    description: The pod of the primary. Nothing happens if another pod is the primary by now.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  to:
+                    description: "The pod that is to become the primary. Default: the operator chooses one."
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    type: string
+                required:
+                - at
+                - from
+                type: object
               tls:
                 description: Encryption of the connections within the cluster.
                 nullable: true

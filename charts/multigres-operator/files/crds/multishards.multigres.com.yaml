@@ -397,6 +397,29 @@ spec:
                 - host
                 - port
                 type: object
+              directAccess:
+                description: If present, clients may connect to PostgreSQL itself.
+                nullable: true
+                properties:
+                  tls:
+                    description: TLS for PostgreSQL clients.
+                    nullable: true
+                    properties:
+                      secretRef:
+                        description: Secret with keys `tls.crt` and `tls.key`. Clients must then use TLS.
+                        properties:
+                          name:
+                            description: Name of the object.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    required:
+                    - secretRef
+                    type: object
+                type: object
               durabilityPolicy:
                 description: Copies of a commit that are needed before it is acknowledged. Multigres reads it when the shard is bootstrapped.
                 enum:
@@ -1421,9 +1444,7 @@ spec:
                       - image
                       type: object
                     primaryPreferred:
-                      description: |-
-                        Prefers this pool for the primary. Multigres v0.1.0 does not support that; the status shows where the primary
-                        is.
+                      description: Prefers this pool for the primary, unless `primaryPreference` names others.
                       type: boolean
                     replicas:
                       description: Number of instances.
@@ -1439,8 +1460,8 @@ spec:
                       type: string
                     type:
                       description: |-
-                        `replica`: its instances can become the primary. `readOnly`: they should not, but Multigres v0.1.0 may still
-                        elect one.
+                        `replica`: its instances can become the primary. `readOnly`: they only serve reads, and do not count for
+                        commits. Before `workloadRevision` 6, they may still be elected.
                       enum:
                       - replica
                       - readOnly
@@ -1486,6 +1507,32 @@ spec:
                     type: object
                 required:
                 - image
+                type: object
+              primaryPreference:
+                description: |-
+                  The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the
+                  `primary` pool of the short form.
+                nullable: true
+                properties:
+                  afterSeconds:
+                    description: "Seconds for which the shard must be healthy first. They double with each move within a day. Default: 300."
+                    format: int32
+                    maximum: 86400.0
+                    minimum: 10.0
+                    nullable: true
+                    type: integer
+                  cells:
+                    description: The preferred cells.
+                    items:
+                      type: string
+                    maxItems: 20
+                    type: array
+                  pools:
+                    description: The preferred pools. Without cells and pools, the `primary` pool of the short form is preferred.
+                    items:
+                      type: string
+                    maxItems: 20
+                    type: array
                 type: object
               replaceLostInstances:
                 description: |-
@@ -1628,6 +1675,29 @@ spec:
                 x-kubernetes-validations:
                 - message: shard cannot be changed
                   rule: self == oldSelf
+              switchover:
+                description: A request to move the primary.
+                nullable: true
+                properties:
+                  at:
+                    description: The current time. The request is carried out once, within five minutes.
+                    format: date-time
+                    type: string
+                  from:
+                    description: The pod of the primary. Nothing happens if another pod is the primary by now.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  to:
+                    description: "The pod that is to become the primary. Default: the operator chooses one."
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    type: string
+                required:
+                - at
+                - from
+                type: object
               tableGroup:
                 description: Name of the table group.
                 maxLength: 25
@@ -1884,6 +1954,24 @@ spec:
                 - "False"
                 - Unknown
                 type: string
+              switchover:
+                description: The state of `spec.switchover`.
+                nullable: true
+                properties:
+                  at:
+                    description: The time in the request.
+                    format: date-time
+                    type: string
+                  ended:
+                    description: True if the operator no longer works on it.
+                    type: boolean
+                  message:
+                    description: Its result, or the reason why it waits.
+                    type: string
+                required:
+                - at
+                - message
+                type: object
             type: object
         required:
         - spec

@@ -29,7 +29,7 @@ fn check(shard: &ShardState, cases: &[(Change, &str)]) {
 fn a_pool_shrinks_one_by_one_and_keeps_its_primary() {
     let mut shard = shard();
     shard.pools[0].desired = 0;
-    assert_eq!(outcome(shard.clone(), |_| {}), "evict a-1");
+    assert_eq!(outcome(shard.clone(), |_| {}), "hand over to b-0");
     shard.lead("b-0");
     assert_eq!(outcome(shard.clone(), |_| {}), "a to 1");
     shard.pools[0].current = Some(1);
@@ -89,7 +89,7 @@ fn orphaned_pods_are_removed_one_by_one() {
             (|_| {}, "evict a-0"),
             (|shard| shard.named("a-1").terminating = true, "RollingOut"),
             // A lower ordinal may be missing, because no StatefulSet would recreate it.
-            (|shard| shard.forget("a-0"), "evict a-1"),
+            (|shard| shard.forget("a-0"), "hand over to b-0"),
             (|shard| bury(shard, "a-0"), "delete a-0"),
             (former_primary, "delete a-1"),
             (ShardState::unlead, "AwaitingTopology"),

@@ -23,7 +23,7 @@ fn detached_instances_are_replaced_first_and_the_primary_last() {
     assert_eq!(outcome(outdated(), |_| {}), "evict a-0");
     let two_done =
         |shard: &mut ShardState| (shard.named("a-0").outdated, shard.named("b-0").outdated) = (None, None);
-    assert_eq!(outcome(outdated(), two_done), "evict a-1");
+    assert_eq!(outcome(outdated(), two_done), "hand over to a-0");
     assert_eq!(outcome(outdated(), |shard| shard.detach("b-0")), "evict b-0");
     assert_eq!(outcome(outdated(), |shard| drop(shard.roles.members.remove("b-0"))), "evict b-0");
     let locked_out = |shard: &mut ShardState| {

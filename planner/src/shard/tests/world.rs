@@ -9,6 +9,7 @@ mod platform;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::catch_unwind;
 
+use multigres_crds::v1alpha1::Switchover;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
@@ -66,6 +67,10 @@ struct World {
     lacks_backups: bool,
     refuses_evictions: bool,
     refuses_departures: bool,
+    refuses_handovers: bool,
+    /// The request for a switchover, and the preferred pool.
+    switchover: Option<Switchover>,
+    preferred: Option<usize>,
     now: u64,
     /// Numbers of the pods that were created, and of those with a broken template.
     made: usize,

@@ -9,7 +9,7 @@ use super::memory::Leader;
 use crate::topology::Roles;
 
 /// Interval between two calls.
-const CALL_INTERVAL: Duration = Duration::from_millis(400);
+pub(super) const CALL_INTERVAL: Duration = Duration::from_millis(400);
 /// Longest time for which orchestrators are called. After that, they have noticed the failure themselves.
 const FAILOVER_TIMEOUT: Duration = Duration::from_mins(1);
 /// Number of consecutive calls without a problem after which the failover counts as done, if the pod is gone.

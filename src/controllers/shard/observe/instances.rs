@@ -3,7 +3,7 @@
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
-use multigres_crds::v1alpha1::MultiShard;
+use multigres_crds::v1alpha1::{MultiShard, PoolType};
 use multigres_planner::shard::{Outdated, Pod, Pool};
 
 use crate::build::Manifest;
@@ -29,24 +29,29 @@ impl Instances {
         for pool in &shard.spec.pools {
             let found = cx.observed(&key(&pool.name)).filter(|found| !found.deleting);
             instances.is_stale |= found.as_ref().is_some_and(|found| !found.workload.current);
-            instances.add_pool(
-                &names,
-                &pool.name,
-                Some(pool.replicas),
-                found.map(|found| found.workload.desired),
-            );
+            instances.pools.push(Pool {
+                name: pool.name.clone(),
+                set: names.pool(&pool.name),
+                desired: pool.replicas,
+                current: found.map(|found| found.workload.desired),
+                leftover: false,
+                is_read_only: pool.type_ == PoolType::ReadOnly,
+                is_preferred: shard.spec.prefers(pool),
+            });
         }
         for (key, set) in cx.objects.controlled_by(shard.uid_str()) {
             if let Some(pool) =
                 set.labels.get(labels::POOL).filter(|_| key.kind == "StatefulSet" && !set.deleting)
             {
-                instances.add_pool(&names, pool, None, Some(set.workload.desired));
+                instances.add_leftover(&names, pool, Some(set.workload.desired));
             }
         }
+        let recorded = || shard.status.as_ref()?.password_version.clone();
+        let password = cx.shards.with(shard, |known| known.password.version.clone()).or_else(recorded);
         for (name, observed) in pods(shard, cx) {
             let Some((mut pod, instance)) = instance(&names, &name.name, &observed) else { continue };
             // If the StatefulSet of a pool is gone, its pods may still exist.
-            instances.add_pool(&names, &pod.pool, None, None);
+            instances.add_leftover(&names, &pod.pool, None);
             let key = key(&pod.pool);
             let set = cx.objects.get(&key).filter(|set| !instances.is_stale && set.workload.current);
             let manifest = manifests.iter().find(|manifest| manifest.key() == key);
@@ -71,23 +76,19 @@ impl Instances {
                 ready_for: cx.shards.readiness.ready_for(&pod.uid, cx.clock.moment()),
                 is_overdue: instance.placement.is_overdue(cx.clock.now().0),
                 is_left_behind: shard.spec.unit && !observed.has_label(labels::UNIT, "true"),
+                awaits_handover: observed.has_label(labels::AWAITS_HANDOVER, "true"),
+                has_old_password: instance.password_version != password,
                 ..pod
             });
         }
         instances
     }
 
-    /// Adds a pool, unless it is already known. `desired` is None if the spec does not contain it.
-    fn add_pool(&mut self, names: &names::Shard<'_>, name: &str, desired: Option<i32>, current: Option<i32>) {
+    /// Adds a pool that the spec does not contain, unless it is already known.
+    fn add_leftover(&mut self, names: &names::Shard<'_>, name: &str, current: Option<i32>) {
         if self.pools.iter().all(|pool| pool.name != name) {
-            let (set, leftover) = (names.pool(name), desired.is_none());
-            self.pools.push(Pool {
-                name: name.to_owned(),
-                set,
-                desired: desired.unwrap_or(0),
-                current,
-                leftover,
-            });
+            let (name, set) = (name.to_owned(), names.pool(name));
+            self.pools.push(Pool { name, set, current, leftover: true, ..Pool::default() });
         }
     }
 }

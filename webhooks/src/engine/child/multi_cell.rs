@@ -34,10 +34,16 @@ impl ChildFields for MultiCellSpec {
     fn each_field<'a>(&'a self, visit: Visit<'_, 'a>) {
         let path = Path::new("spec");
         visit(&path.field("cell"), Field::CellName(&self.cell));
+        if let Some(cell) = &self.readers_cell {
+            visit(&path.field("readersCell"), Field::CellName(cell));
+        }
         unit(&path, self.unit.as_deref(), visit);
         let (path, gateway) = (path.field("multiGateway"), &self.multi_gateway);
         container(&path, Some(&gateway.image), Some(&gateway.resources), visit);
         gateway_service(&path.field("service"), &gateway.service, visit);
         gateway_tls(&path, gateway.tls.as_ref(), visit);
+        if let Some(timeout) = &gateway.statement_timeout {
+            visit(&path.field("statementTimeout"), Field::Timeout(timeout));
+        }
     }
 }

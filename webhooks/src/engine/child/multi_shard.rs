@@ -7,7 +7,7 @@ use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, ShardPool, TopologyRe
 use super::{ChildFields, ChildObject, ChildSpec, GLOBAL_TOPOLOGY};
 use crate::document::path::Path;
 use crate::engine::fields::{
-    Field, Visit, VisitPods, backups, claim, resolved_container, restore, roles, secret_key,
+    Field, Visit, VisitPods, backups, claim, gateway_tls, resolved_container, restore, roles, secret_key,
 };
 use crate::engine::pods::{pods, shard_containers};
 use crate::report::quote;
@@ -62,6 +62,9 @@ impl ChildFields for MultiShardSpec {
         secret_key(&path.field("password.secretKeyRef"), &self.password.secret_key_ref, visit);
         if let Some(record) = &self.database_record {
             roles(&path.field("databaseRecord.roles"), &record.roles, visit);
+        }
+        if let Some(access) = &self.direct_access {
+            gateway_tls(&path.field("directAccess"), access.tls.as_ref(), visit);
         }
         if let Some(exporter) = &self.postgres_exporter {
             resolved_container(&path.field("postgresExporter"), exporter, visit);

@@ -50,9 +50,10 @@ impl FieldSource<'_> {
     pub fn of(&self, path: &[FieldStep<'_>]) -> Option<String> {
         match path {
             [Field("cluster" | "cell" | "database" | "tableGroup" | "shard" | "unit"), ..] => None,
-            [Field("paused" | "forceRolloutAt" | "persistentVolumeClaimRetentionPolicy"), ..] => {
-                Some(join("spec", path))
-            }
+            [
+                Field("paused" | "forceRolloutAt" | "switchover" | "persistentVolumeClaimRetentionPolicy"),
+                ..,
+            ] => Some(join("spec", path)),
             [Field("pods"), Field("internalTlsSecretRef"), ..] => Some("spec.tls.internal".to_owned()),
             [Field("pods"), rest @ ..] => Some(join("spec", rest)),
             [Field("globalTopology"), Field("rootPath")] => Some("spec.globalTopoServer.rootPath".to_owned()),
@@ -90,6 +91,7 @@ impl FieldSource<'_> {
     fn cell(&self, path: &[FieldStep<'_>]) -> String {
         let template = format!("{}.spec", self.cell_template());
         match path {
+            [Field("readersCell")] => "spec.databases.templates".to_owned(),
             [Field("topology"), rest @ ..] => join(&(template + ".topoServer.external"), rest),
             [Field("multiGateway"), rest @ ..] if self.has("unit") => match rest {
                 [Field("replicas" | "resources" | "service"), ..] => {
@@ -126,6 +128,7 @@ impl FieldSource<'_> {
                 join(&(template + ".passwordSecretRef"), rest)
             }
             [Field("password"), ..] => template + ".passwordSecretRef",
+            [Field("directAccess"), ..] => template + ".directAccess",
             [Field("parameters"), ..] => join(&(template + ".postgresql"), path),
             [Field("pools"), Item(_), Field("pgctldImage")] => self.pgctld_image(&template),
             [Field("pools"), Item(index), rest @ ..] => self.pool(&template, *index, rest),

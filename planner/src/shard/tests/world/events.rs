@@ -1,5 +1,6 @@
 //! The things that happen to a shard.
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use proptest::sample::select;
 
 use super::*;
@@ -40,6 +41,10 @@ pub enum Event {
     },
     /// A person allows the rollout to continue without a primary.
     Force,
+    /// A person asks for a switchover, perhaps to this pod.
+    Switch(Option<usize>),
+    /// The primary is preferred in a pool.
+    Prefer(usize),
     /// A person deletes a pod.
     Delete(usize),
     /// The containers of a pod crash.
@@ -62,6 +67,8 @@ pub enum Event {
     RefuseEvictions,
     /// The primary fails to remove members from the cohort.
     RefuseDepartures,
+    /// The poolers refuse handovers.
+    RefuseHandovers,
     /// The operator restarts.
     Restart,
     /// All faults end that pass without the operator.
@@ -84,6 +91,8 @@ fn event() -> impl Strategy<Value = Event> {
         2 => any::<bool>().prop_map(|exists| Event::Secret { exists }),
         2 => any::<bool>().prop_map(|is_old| Event::Ask { is_old }),
         1 => Just(Event::Force),
+        1 => proptest::option::of(pod()).prop_map(Event::Switch),
+        1 => pool().prop_map(Event::Prefer),
         1 => pod().prop_map(Event::Delete),
     ];
     let damages = &[Damage::Stranded, Damage::Diverged, Damage::Hopeless, Damage::Corrupt];
@@ -103,6 +112,7 @@ fn event() -> impl Strategy<Value = Event> {
         Event::LoseBackups,
         Event::RefuseEvictions,
         Event::RefuseDepartures,
+        Event::RefuseHandovers,
         Event::Restart,
         Event::EndFaults,
     ]);
@@ -146,6 +156,12 @@ impl World {
                 self.request.get_or_insert(BackupRequest { created, ..BackupRequest::default() });
             }
             Event::Force => self.is_forced = true,
+            Event::Switch(to) => {
+                let (at, to) = (Time(self.time()), to.and_then(|pod| self.slot(pod)).map(name));
+                self.switchover = self.primary.map(|from| Switchover { at, from: name(from), to });
+            }
+            Event::Prefer(pool) => self.preferred = Some(pool),
+            Event::RefuseHandovers => self.refuses_handovers = true,
             Event::Delete(pod) => self.hurt(pod, |pod| pod.terminating = true),
             Event::Crash(pod) => self.hurt(pod, |pod| pod.alive = false),
             Event::Hang(pod) => self.hurt(pod, |pod| pod.hangs = true),

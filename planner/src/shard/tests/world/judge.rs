@@ -12,6 +12,13 @@ impl World {
         }
         match action {
             Action::End { pod, cause, .. } => self.judge_end(slot_of(pod), cause, &check),
+            Action::HandOver { from, to, .. } => {
+                let (from, to) = (slot_of(from), slot_of(to));
+                check(self.primary == Some(from) && self.serves_writes(), "a standby hands over");
+                check(self.works(to) && self.is_present(to), "the successor does not work");
+                check(self.pods[&from].password == self.password, "the former primary cannot log in");
+                check(self.cohort.iter().all(|member| self.is_present(*member)), "a voter is away");
+            }
             Action::Free(pod) | Action::LeaveCohort(pod) => {
                 check(!self.works(slot_of(pod)), "a working instance leaves the cohort");
                 self.judge_copies(slot_of(pod), &check);
@@ -42,12 +49,15 @@ impl World {
                     "a backup begins during a step",
                 );
             }
-            Action::Backup(_) | Action::KeepVolume { .. } | Action::Move(_) => {}
+            Action::Backup(_) | Action::KeepVolume { .. } | Action::Move(_) | Action::Follow(_) => {}
         }
     }
 
     fn judge_end(&self, slot: Slot, cause: &Cause, check: &dyn Fn(bool, &str)) {
         check(!self.pods[&slot].terminating, "a pod is ended twice");
+        if let Cause::Unhanded(cause) = cause {
+            return self.judge_end(slot, cause, check);
+        }
         if let Cause::Orphaned { .. } = cause {
             return self.judge_removal(slot, check);
         }
@@ -112,7 +122,14 @@ impl World {
             check(self.is_forced, "nobody has forced the rollout");
         } else {
             check(self.cohort.iter().all(|member| self.is_present(*member)), "no election would be possible");
-            self.judge_copies(slot, check);
+            // The one exception: the writes of two voters wait while one is replaced. A removal needs its copies.
+            let is_pair =
+                self.pods.len() == 2 && self.pools.iter().filter_map(|set| set.desired).sum::<i32>() == 2;
+            if is_pair {
+                check(self.serves_writes(), "one of two instances is replaced while no writes are served");
+            } else {
+                self.judge_copies(slot, check);
+            }
         }
     }
 

@@ -26,6 +26,8 @@ impl World {
                 desired,
                 current: set.replicas,
                 leftover: set.desired.is_none(),
+                is_read_only: false,
+                is_preferred: self.preferred == Some(index),
             })
         };
         let restorable = if self.lacks_backups { Err(String::new()) } else { Ok(()) };
@@ -57,6 +59,12 @@ impl World {
                 restorable: self.memory.needs_backup(now).then_some(restorable),
                 ..Backups::default()
             },
+            handovers: Handovers {
+                request: self.switchover.clone(),
+                failback_after: Duration::from_mins(1),
+                ..Handovers::default()
+            },
+            rolls_pairs: true,
             ..ShardState::default()
         }
     }
@@ -79,7 +87,8 @@ impl World {
             terminating: pod.terminating,
             is_overdue: pod.stuck,
             outdated: pod.outdated.then_some(Outdated::Template),
-            is_left_behind: false,
+            has_old_password: pod.password != self.password,
+            ..Pod::default()
         }
     }
 
@@ -130,6 +139,7 @@ impl World {
         let mut shard = self.observe();
         let decision = decide(&mut shard, &mut self.memory);
         self.assert_counted(&shard);
+        self.switchover.take_if(|_| decision.switchover.as_ref().is_some_and(|answer| answer.has_ended));
         if let Some(action) = &decision.action {
             self.judge(action);
             let outcome = self.take(action);
@@ -137,7 +147,7 @@ impl World {
         }
         let departures = if self.refuses_departures { &[] } else { &decision.departures[..] };
         for departure in departures {
-            let (Departure::Gone(pod) | Departure::Ended(pod)) = departure;
+            let (Departure::Gone(pod) | Departure::Ended(pod)) = departure else { panic!("{departure:?}") };
             let slot = slot_of(pod);
             assert!(!self.works(slot), "{pod} departs although it works");
             if self.cohort.remove(&slot) {
@@ -164,6 +174,11 @@ impl World {
                 return Outcome::Failed;
             }
             Action::End { pod, .. } => self.doom(slot_of(pod)),
+            Action::HandOver { from, to, .. } if !self.refuses_handovers => {
+                self.primary = Some(slot_of(to));
+                self.pods.get_mut(&slot_of(from)).unwrap().follows = true;
+                self.end_promises();
+            }
             Action::Free(pod) | Action::LeaveCohort(pod) => {
                 self.cohort.remove(&slot_of(pod));
                 self.end_promises();
@@ -194,7 +209,11 @@ impl World {
             }
             // A pooler answers only after its backup has ended.
             Action::Backup(_) if self.backup.is_none() => self.request.as_mut().unwrap().part = None,
-            Action::Backup(_) | Action::KeepVolume { .. } | Action::Move(_) => {}
+            Action::Backup(_)
+            | Action::KeepVolume { .. }
+            | Action::Move(_)
+            | Action::HandOver { .. }
+            | Action::Follow(_) => {}
         }
         Outcome::Done
     }

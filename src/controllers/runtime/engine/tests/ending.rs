@@ -96,7 +96,7 @@ async fn the_engine_waits_for_rewinds_and_controllers_until_a_timeout() {
         };
         engine.controllers.push(Box::new(finish_work));
         let context = engine.context.clone();
-        context.shards.rewinds.spawn(sleep(rewind));
+        context.shards.tasks.spawn(sleep(rewind));
         let (elected, finish) = (CancellationToken::new(), CancellationToken::new());
         elected.cancel();
         let run = tokio::spawn(engine.run(elected, finish.clone()));
@@ -104,6 +104,6 @@ async fn the_engine_waits_for_rewinds_and_controllers_until_a_timeout() {
         finish.cancel();
         run.await.unwrap().unwrap();
         assert_eq!(started.elapsed().as_secs(), expected);
-        assert!(context.shards.rewinds.is_closed());
+        assert!(context.shards.tasks.is_closed());
     }
 }

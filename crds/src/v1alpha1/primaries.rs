@@ -1,0 +1,49 @@
+//! The place of a shard's primary, and requests to move it.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The instances to which a primary returns after a failover.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PrimaryPreference {
+    /// The preferred cells.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 20))]
+    pub cells: Vec<String>,
+    /// The preferred pools. Without cells and pools, the `primary` pool of the short form is preferred.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 20))]
+    pub pools: Vec<String>,
+    /// Seconds for which the shard must be healthy first. They double with each move within a day. Default: 300.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 10, max = 86400))]
+    pub after_seconds: Option<i32>,
+}
+
+/// A request to move the primary of one shard.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Switchover {
+    /// The current time. The request is carried out once, within five minutes.
+    pub at: Time,
+    /// The pod of the primary. Nothing happens if another pod is the primary by now.
+    #[schemars(length(min = 1, max = 63))]
+    pub from: String,
+    /// The pod that is to become the primary. Default: the operator chooses one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 63))]
+    pub to: Option<String>,
+}
+
+/// The state of a switchover.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct SwitchoverStatus {
+    /// The time in the request.
+    pub at: Time,
+    /// True if the operator no longer works on it.
+    #[serde(default)]
+    pub ended: bool,
+    /// Its result, or the reason why it waits.
+    pub message: String,
+}

@@ -1,0 +1,55 @@
+//! Tests of shards with readers.
+
+use super::*;
+use crate::roles::PoolerId;
+
+/// The voters `a-0` and `a-1`, and the readers `b-0` and `b-1`.
+fn with_readers() -> ShardState {
+    let mut shard = shard_of(&[("a", 2), ("b", 2)]);
+    shard.pools[1].is_read_only = true;
+    for pod in ["b-0", "b-1"] {
+        (shard.member(pod).is_reader, shard.member(pod).in_cohort) = (true, false);
+    }
+    shard
+}
+
+#[test]
+fn readers_are_told_about_the_primary_in_turns() {
+    let mut passes = Passes::new(with_readers(), |shard| {
+        (shard.member("b-0").is_astray, shard.member("b-1").is_astray) = (true, true);
+    });
+    assert_eq!(passes.during(0..7), "0: tell b-0, 1: tell b-1, 5: tell b-0, 6: tell b-1");
+    passes.shard.unlead();
+    assert_eq!(passes.during(7..30), "");
+}
+
+#[test]
+fn readers_are_no_copies_and_take_no_backups() {
+    let cases: [(Change, &str); 5] = [
+        (|shard| shard.named("a-0").outdated = Some(Outdated::Template), "AwaitingQuorum"),
+        (|shard| shard.named("b-0").outdated = Some(Outdated::Template), "evict b-0"),
+        (|shard| shard.pools[1].desired = 0, "b to 1"),
+        (|shard| shard.ask("backup", Duration::ZERO), "backup from a-0"),
+        (
+            |shard| {
+                shard.ask("backup", Duration::ZERO);
+                shard.backups.unaware.insert("a-0".to_owned());
+            },
+            "backup from a-1, which leads",
+        ),
+    ];
+    for (change, expected) in cases {
+        assert_eq!(outcome(with_readers(), change), expected);
+    }
+    assert_eq!(with_readers().roles.joined(), Some(2));
+}
+
+#[test]
+fn a_voter_that_became_a_reader_leaves_the_cohort_before_the_next_step() {
+    let mut passes = Passes::new(with_readers(), |shard| {
+        shard.roles.former.push(PoolerId::default());
+        shard.named("b-1").outdated = Some(Outdated::Template);
+    });
+    let decision = passes.at(0);
+    assert_eq!((decision.action, decision.departures), (None, vec![Departure::Former(PoolerId::default())]));
+}

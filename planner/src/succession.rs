@@ -1,0 +1,71 @@
+//! Decides who may become the primary in a handover.
+//!
+//! The operator first recruits the members of the cohort for a new term: each promises to follow no primary of an
+//! earlier one, and reports its position in the WAL. A pooler promotes its PostgreSQL without checking positions or
+//! quorums. So only [`successor`] keeps a handover from losing commits.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use multigres_crds::v1alpha1::DurabilityPolicy;
+
+/// The end of an instance's WAL. A later rule outranks a longer WAL, so the fields are compared in this order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Position {
+    /// Term and subterm of the newest rule in it.
+    pub rule: (i64, i64),
+    /// Its length.
+    pub lsn: u64,
+}
+
+/// A member of the cohort.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Voter {
+    /// Name of its pod.
+    pub pod: String,
+    /// Name of its cell.
+    pub cell: String,
+    /// Its position after its promise. None if it has refused, or has not answered.
+    pub recruited: Option<Position>,
+}
+
+/// Reason why nobody may become the primary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+pub enum Refusal {
+    /// The others could have commits of their own, or the recruited ones could acknowledge none.
+    #[strum(to_string = "too few instances took part")]
+    TooFew,
+    /// The cohort is not known to be the current one.
+    #[strum(to_string = "the cohort has changed in the meantime")]
+    OtherRule,
+}
+
+/// The voter that may become the primary: the wanted one if nobody is ahead of it. `rule` is the one that names the
+/// `cohort`.
+pub fn successor<'v>(
+    cohort: &'v [Voter],
+    rule: (i64, i64),
+    policy: DurabilityPolicy,
+    wanted: &str,
+) -> Result<&'v Voter, Refusal> {
+    let is_quorum = |recruited: bool| {
+        let voters = cohort.iter().filter(|voter| voter.recruited.is_some() == recruited);
+        let cells: Vec<&String> = voters.map(|voter| &voter.cell).collect();
+        policy.is_met_by(cells.len(), cells.iter().collect::<BTreeSet<_>>().len())
+    };
+    if !is_quorum(true) || is_quorum(false) {
+        return Err(Refusal::TooFew);
+    }
+    let newest = cohort.iter().min_by_key(|voter| (Reverse(voter.recruited), voter.pod != wanted));
+    newest.filter(|voter| voter.recruited.is_some_and(|at| at.rule == rule)).ok_or(Refusal::OtherRule)
+}
+
+/// Reads a position in the WAL as PostgreSQL prints it, such as `1/A0000028`.
+pub fn lsn(text: &str) -> Option<u64> {
+    let (high, low) = text.split_once('/')?;
+    let number = |text| u32::from_str_radix(text, 16).ok().map(u64::from);
+    Some(number(high)? << 32 | number(low)?)
+}
+
+#[cfg(test)]
+mod tests;

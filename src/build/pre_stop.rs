@@ -1,0 +1,72 @@
+//! Hooks that delay the end of a container, so that its clients notice nothing.
+
+use k8s_openapi::api::core::v1::{ExecAction, Lifecycle, LifecycleHandler, SleepAction};
+
+const CONNECTED: &str = include_str!("connected.sh");
+const DRAIN: &str = include_str!("drain.sh");
+const AWAIT_HANDOVER: &str = include_str!("await_handover.sh");
+
+/// Seconds for which a terminating gateway still accepts connections, until its address is removed from the Service.
+const DEREGISTRATION_SECONDS: i64 = 5;
+/// Seconds for which a terminating primary waits for a handover to begin, and then to end.
+const HANDOVER_SECONDS: i64 = 20;
+
+/// Lets a gateway wait for the sessions on its ports, for some seconds at most.
+pub fn gateway(ports: &[i32], seconds: i32) -> Lifecycle {
+    if seconds == 0 {
+        let sleep = Some(SleepAction { seconds: DEREGISTRATION_SECONDS });
+        return before_stop(LifecycleHandler { sleep, ..LifecycleHandler::default() });
+    }
+    script("drain", DRAIN, ports, [DEREGISTRATION_SECONDS.to_string(), seconds.to_string()])
+}
+
+/// Lets the pooler of a primary wait for a handover. That of a standby ends at once.
+pub fn pooler(port: i32, data: &str) -> Lifecycle {
+    script("await-handover", AWAIT_HANDOVER, &[port], [data.to_owned(), HANDOVER_SECONDS.to_string()])
+}
+
+fn script(name: &str, text: &str, ports: &[i32], arguments: [String; 2]) -> Lifecycle {
+    let ports: Vec<String> = ports.iter().map(|port| format!("{port:04X}")).collect();
+    let command = ["sh", "-c", &[CONNECTED, text].concat(), name, &ports.join("|")].map(str::to_owned);
+    let exec = Some(ExecAction { command: Some(command.into_iter().chain(arguments).collect()) });
+    before_stop(LifecycleHandler { exec, ..LifecycleHandler::default() })
+}
+
+fn before_stop(handler: LifecycleHandler) -> Lifecycle {
+    Lifecycle { pre_stop: Some(handler), ..Lifecycle::default() }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::net::{TcpListener, TcpStream};
+    use std::process::Command;
+
+    use super::*;
+
+    /// Runs a hook, and counts its pauses. Each of them runs `meanwhile` with its number in `$n`, and takes no time.
+    fn pauses(hook: Lifecycle, meanwhile: &str) -> usize {
+        let mut command = hook.pre_stop.unwrap().exec.unwrap().command.unwrap();
+        command[2] = format!("n=0; sleep() {{ echo; n=$((n + 1)); {meanwhile}\n}}\n{}", command[2]);
+        let output = Command::new(&command[0]).args(&command[1..]).output().unwrap();
+        assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+        output.stdout.len()
+    }
+
+    #[test]
+    fn hooks_wait_only_while_somebody_is_connected() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let (address, directory) = (listener.local_addr().unwrap(), tempfile::tempdir().unwrap());
+        let (port, data) = (i32::from(address.port()), directory.path().to_str().unwrap());
+        assert_eq!((pauses(gateway(&[1, port], 7), ""), pauses(pooler(port, data), "")), (1, 0));
+
+        let _session = TcpStream::connect(address).unwrap();
+        assert_eq!((pauses(gateway(&[1, port], 7), ""), pauses(pooler(port, data), "")), (8, 20));
+        let handover = format!(
+            "case $n in 3) touch {data}/standby.signal ;; 5) echo \"primary_conninfo = 'host=b'\" >{data}/postgresql.auto.conf ;; esac"
+        );
+        fs::write(directory.path().join("postgresql.auto.conf"), "primary_conninfo = ''").unwrap();
+        assert_eq!(pauses(pooler(port, data), &handover), 5);
+        assert_eq!(pauses(pooler(port, data), ""), 0, "it is a standby now");
+    }
+}

@@ -1,0 +1,77 @@
+//! Work on the instances of a shard that outlasts a pass.
+
+use kube::runtime::reflector::ObjectRef;
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::MultiShard;
+
+use super::memory::Remembered;
+use crate::controllers::context::Context;
+use crate::controllers::runtime::stores::Waker;
+use crate::memory::PerObject;
+
+/// The work. A shard has at most one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Task {
+    /// This pod is rewound, or told about its primary.
+    Repair(String),
+    /// The primary hands over.
+    Handover,
+}
+
+/// Keeps a task in the memory of its shard until it is dropped, also after a panic.
+pub struct Running {
+    shards: PerObject<Remembered>,
+    uid: String,
+    waker: Waker<MultiShard>,
+    shard: ObjectRef<MultiShard>,
+}
+
+impl Running {
+    /// None if the operator is stopping, and would not wait for the task.
+    pub fn begin(shard: &MultiShard, cx: &Context, task: Task) -> Option<Self> {
+        let begin = || Self::new(shard, task, cx.shards.shards.clone(), cx.stores.shards.waker.clone());
+        (!cx.shards.tasks.is_closed()).then(begin)
+    }
+
+    fn new(shard: &MultiShard, task: Task, shards: PerObject<Remembered>, waker: Waker<MultiShard>) -> Self {
+        shards.update(shard.uid_str(), |known| known.task = Some(task));
+        Self { shards, uid: shard.uid_str().to_owned(), waker, shard: ObjectRef::from_obj(shard) }
+    }
+
+    /// Ends the task, and stores its result.
+    pub(super) fn end(self, note: impl FnOnce(&mut Remembered)) {
+        self.shards.update(&self.uid, note);
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.shards.update(&self.uid, |known| known.task = None);
+        self.waker.wake(self.shard.clone());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use crate::memory::Memories;
+
+    #[tokio::test]
+    async fn a_panic_ends_a_task() {
+        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
+        let shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
+        let shards = PerObject::new(&Memories::default(), "shards");
+        let waker = Waker::for_tests(&CancellationToken::new()).0;
+        let running = Running::new(&shard, Task::Handover, shards.clone(), waker);
+        let known = || shards.update(shard.uid_str(), |known| known.task.clone());
+        assert_eq!(known(), Some(Task::Handover));
+        let task = tokio::spawn(async move {
+            let _running = running;
+            panic!("whatever it may be");
+        });
+        assert!(task.await.unwrap_err().is_panic());
+        assert_eq!(known(), None);
+    }
+}

@@ -1,0 +1,213 @@
+//! Hands the primary over through the poolers' consensus calls, as an orchestrator does in an election.
+//!
+//! A recruited primary drains, restarts as a standby, and answers that a planned failover is under way. So gateways
+//! hold statements until the next primary serves. If this process ends after any step, the orchestrators see a primary
+//! that has resigned, and elect one. Only Multigres v0.1.0 has these methods.
+
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::{join, join_all};
+use k8s_openapi::jiff;
+use multigres_crds::v1alpha1::DurabilityPolicy;
+use multigres_planner::succession::{Position, Voter, lsn, successor};
+use tokio::time::{sleep, timeout};
+
+use super::cohort::CohortLeader;
+use super::proto::multigres::id::ComponentType;
+use super::proto::multigres::{
+    CoordinatorProposal, Id, MultiPooler, ProposeRequest, ProposeResponse, RecruitRequest, RecruitResponse,
+    RuleNumber, ShardRule, TermRevocation, Timestamp,
+};
+use super::registered::Registered;
+use super::roles::{ObservedPooler, cohort_leader};
+use super::{Error, sql};
+
+const RECRUIT: &str = "/consensus.MultiPoolerConsensus/Recruit";
+const PROPOSE: &str = "/consensus.MultiPoolerConsensus/Propose";
+
+/// Longest duration of a primary's drain and restart. A pooler aborts each step when its caller stops waiting.
+const DEMOTION: Duration = Duration::from_mins(2);
+/// Longest time for which a standby replays its last WAL.
+const RECRUITMENT: Duration = Duration::from_secs(20);
+/// Longest duration of a promotion, including the first acknowledgment of a standby.
+const PROMOTION: Duration = Duration::from_secs(40);
+/// Time in which the gateways learn the successor from the other poolers.
+const ANNOUNCEMENT: Duration = Duration::from_secs(2);
+/// Interval at which the standbys are asked if the primary has shut down.
+const STREAM_INTERVAL: Duration = Duration::from_millis(50);
+/// Most bytes of WAL that the successor may have left to replay, during which statements would wait.
+const MAX_LAG: u64 = 256 << 20;
+
+type Pooler = Registered<MultiPooler>;
+
+/// A handover to carry out.
+#[derive(Clone, Debug)]
+pub struct HandoverOrder {
+    /// The pod of the primary.
+    pub from: String,
+    /// The pod that is to become the primary, unless another one is ahead of it.
+    pub to: String,
+    /// The current time.
+    pub at: jiff::Timestamp,
+    /// Time for which the primary may write a checkpoint first, so that it has little left to write while statements
+    /// wait.
+    pub checkpoint: Duration,
+}
+
+/// A handover of a healthy cohort.
+pub struct Handover<'a> {
+    order: &'a HandoverOrder,
+    leader: CohortLeader<'a>,
+    standbys: Vec<&'a Pooler>,
+    readers: Vec<&'a Pooler>,
+    revocation: TermRevocation,
+}
+
+impl<'a> Handover<'a> {
+    /// Fails with the reason if the poolers are not in the state that a handover needs.
+    pub fn of(poolers: &'a [ObservedPooler], order: &'a HandoverOrder) -> Result<Self, String> {
+        let leader = cohort_leader(poolers).filter(|leader| leader.pooler.pod() == order.from);
+        let leader = leader.ok_or("it is not known to be the primary")?;
+        let term = leader.rule.rule_number.unwrap_or_default().coordinator_term;
+        if poolers.iter().any(|observed| observed.promised() > Some(term)) {
+            return Err("an orchestrator has begun an election".to_owned());
+        }
+        let find = |id: &Id| poolers.iter().find(|observed| observed.record().id.as_ref() == Some(id));
+        let others = leader.rule.cohort_members.iter().filter(|id| leader.pooler.id.as_ref() != Some(id));
+        let following = others.map(|id| find(id).filter(|observed| observed.streams()));
+        let standbys: Vec<_> =
+            following.collect::<Option<_>>().ok_or("a member of the cohort does not follow it")?;
+        let target = standbys.iter().find(|observed| observed.record().pod() == order.to);
+        let replayed = target.and_then(|target| lsn(target.replayed())).ok_or("that pod does not vote")?;
+        let written = leader.pooler.id.as_ref().and_then(find).and_then(ObservedPooler::position);
+        if written.is_some_and(|written| written.lsn.saturating_sub(replayed) > MAX_LAG) {
+            return Err("that pod is more than 256 MiB behind".to_owned());
+        }
+        let cell = leader.pooler.id.clone().unwrap_or_default().cell;
+        let operator = Id { component: ComponentType::Multiorch.into(), cell, name: "operator".to_owned() };
+        let began = Timestamp { seconds: order.at.as_second(), nanos: order.at.subsec_nanosecond() };
+        let revocation = TermRevocation {
+            revoked_below_term: term + 1,
+            accepted_coordinator_id: Some(operator),
+            coordinator_initiated_at: Some(began),
+            outgoing_rule: leader.rule.rule_number,
+        };
+        let readers =
+            poolers.iter().map(ObservedPooler::record).filter(|pooler| pooler.is_reader()).collect();
+        let standbys = standbys.into_iter().map(ObservedPooler::record).collect();
+        Ok(Self { order, leader, standbys, readers, revocation })
+    }
+
+    /// Returns the pod of the new primary, once the other voters follow it or have failed to.
+    pub async fn carry_out(&self, policy: DurabilityPolicy) -> Result<String, String> {
+        let rule = self.leader.rule.rule_number.unwrap_or_default();
+        let rule = (rule.coordinator_term, rule.leader_subterm);
+        tracing::info!(from = self.order.from, to = self.order.to, "handover: recruiting the primary");
+        // In a task of its own, the call continues whatever happens here.
+        let demotion = tokio::spawn(recruit(self.leader.pooler.clone(), self.revocation.clone(), DEMOTION));
+        let demotion = demotion.map(|ended| ended.unwrap_or_else(|error| Err(error.to_string()))).shared();
+        // A primary sends all of its WAL when it shuts down. Its restart then takes more than a second, because pgctld
+        // checks only once in a second if PostgreSQL is up.
+        tokio::select! {
+            demoted = demotion.clone() => drop(demoted?),
+            _ = join_all(self.standbys.iter().map(|standby| end_of_stream(standby))) => {}
+        }
+
+        tracing::info!("handover: recruiting the standbys");
+        let recruits = self.standbys.iter().map(async |standby| {
+            voter(standby, recruit((*standby).clone(), self.revocation.clone(), RECRUITMENT).await.ok())
+        });
+        let mut cohort = join_all(recruits).await;
+        let agree = cohort.iter().all(|voter| voter.recruited == cohort[0].recruited);
+        cohort.push(voter(self.leader.pooler, None));
+        let needs_primary = !agree || successor(&cohort, rule, policy, &self.order.to).is_err();
+        if needs_primary {
+            cohort.pop();
+            cohort.push(voter(self.leader.pooler, demotion.clone().await.ok()));
+        }
+        let chosen =
+            successor(&cohort, rule, policy, &self.order.to).map_err(|refusal| refusal.to_string())?;
+
+        tracing::info!(pod = chosen.pod, "handover: promoting");
+        let primary =
+            self.voters().find(|pooler| pooler.pod() == chosen.pod).ok_or("it is not registered")?;
+        let rule = self.rule_of(primary);
+        let next = CohortLeader { pooler: primary, rule: &rule };
+        let tell = async |pooler: &Pooler| {
+            if let Err(error) = next.lead(pooler).await {
+                tracing::warn!(%error, pod = pooler.pod(), "it was not told about the new primary");
+            }
+        };
+        let others =
+            self.standbys.iter().filter(|pooler| pooler.pod() != chosen.pod).map(|pooler| tell(pooler));
+        // Readers that do not answer are told later.
+        let readers = timeout(RECRUITMENT, join_all(self.readers.iter().map(|reader| tell(reader))));
+        let promotion =
+            self.promote(next, &cohort).map(|result| result.map_err(|error| error.to_string())).shared();
+        // While its pooler rewinds the former primary, it claims to serve writes again. Gateways would believe this,
+        // unless another pooler has told them about the successor. The promotion may need its acknowledgment.
+        let former = async {
+            let is_promoted = needs_primary || promotion.clone().await.is_ok();
+            if is_promoted && chosen.pod != self.order.from {
+                tracing::info!("handover: rewinding the former primary");
+                drop(join(demotion, sleep(ANNOUNCEMENT)).await);
+                tell(self.leader.pooler).await;
+            }
+        };
+        let (promoted, ..) = tokio::join!(promotion.clone(), join_all(others), readers, former);
+        promoted.map(|()| chosen.pod.clone())
+    }
+
+    fn voters(&self) -> impl Iterator<Item = &'a Pooler> {
+        self.standbys.iter().copied().chain([self.leader.pooler])
+    }
+
+    /// The first rule of the new term. It keeps the cohort and the durability policy.
+    fn rule_of(&self, primary: &Pooler) -> ShardRule {
+        let coordinator_term = self.revocation.revoked_below_term;
+        ShardRule {
+            rule_number: Some(RuleNumber { coordinator_term, leader_subterm: 0 }),
+            leader_id: primary.id.clone(),
+            coordinator_id: self.revocation.accepted_coordinator_id.clone(),
+            creation_time: self.revocation.coordinator_initiated_at,
+            ..self.leader.rule.clone()
+        }
+    }
+
+    async fn promote(&self, next: CohortLeader<'_>, cohort: &[Voter]) -> Result<(), Error> {
+        let recruited = self.voters().zip(cohort).filter(|(_, voter)| voter.recruited.is_some());
+        let request = ProposeRequest {
+            proposal: Some(CoordinatorProposal {
+                term_revocation: Some(self.revocation.clone()),
+                proposal_leader: Some(next.address()),
+                proposed_rule: Some(next.rule.clone()),
+            }),
+            reason: "handover".to_owned(),
+            accepted_node_ids: recruited.filter_map(|(pooler, _)| pooler.id.clone()).collect(),
+        };
+        let ProposeResponse {} = next.pooler.peer()?.call(PROPOSE, request, PROMOTION).await?;
+        Ok(())
+    }
+}
+
+fn voter(pooler: &Pooler, recruited: Option<Position>) -> Voter {
+    Voter { pod: pooler.pod().to_owned(), cell: pooler.id.clone().unwrap_or_default().cell, recruited }
+}
+
+/// Makes a pooler promise the new term, and returns its position after that.
+async fn recruit(pooler: Pooler, revocation: TermRevocation, bound: Duration) -> Result<Position, String> {
+    let request = RecruitRequest { term_revocation: Some(revocation) };
+    let response = async { pooler.peer()?.call(RECRUIT, request, bound).await };
+    let RecruitResponse { consensus_status } = response.await.map_err(|error: Error| error.to_string())?;
+    // Another pod may have got the address.
+    let status = consensus_status.filter(|status| status.id == pooler.id);
+    status.and_then(|status| status.position()).ok_or_else(|| "it reports no position".to_owned())
+}
+
+/// Waits until a standby is known to stream no longer.
+async fn end_of_stream(standby: &Pooler) {
+    while sql::streams(standby).await.unwrap_or(true) {
+        sleep(STREAM_INTERVAL).await;
+    }
+}
