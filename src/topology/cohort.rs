@@ -3,10 +3,13 @@
 //! Multiorch adds every instance that follows, and removes those that announce that they leave. An instance that
 //! disappears without notice stays in the cohort. Its copies would still count, and a failover would wait for it.
 
+use std::time::Duration;
+
 use super::Error;
+use super::proto::multigres::announcement::{Address, MarkedId};
 use super::proto::multigres::{
-    CohortUpdateOperation, Id, MultiPooler, PoolerAddress, SetTermPrimaryRequest, SetTermPrimaryResponse,
-    ShardRule, UpdateConsensusRuleRequest, UpdateConsensusRuleResponse,
+    Announcement, CohortUpdateOperation, Id, MultiPooler, PoolerAddress, SetTermPrimaryRequest,
+    SetTermPrimaryResponse, ShardRule, UpdateConsensusRuleRequest, UpdateConsensusRuleResponse,
 };
 use super::registered::Registered;
 use super::repair::REWIND;
@@ -40,6 +43,17 @@ impl CohortLeader<'_> {
     pub async fn lead(&self, pooler: &Registered<MultiPooler>) -> Result<(), Error> {
         let request = SetTermPrimaryRequest { leader: Some(self.address()), rule: Some(self.rule.clone()) };
         let SetTermPrimaryResponse {} = pooler.peer()?.call(SET_TERM_PRIMARY, request, REWIND).await?;
+        Ok(())
+    }
+
+    /// Makes this pooler tell the gateways that it leads, before it is promoted. It also tries to stream from a closed
+    /// port, until it is recruited again.
+    pub async fn announce(&self, bound: Duration) -> Result<(), Error> {
+        let Id { component, cell, name } = self.pooler.id.clone().unwrap_or_default();
+        let id = Some(MarkedId { component, cell, name, mark: true });
+        let leader = Some(Address { id, host: "localhost".to_owned(), postgres_port: 1 });
+        let request = Announcement { leader, rule: Some(self.rule.clone()) };
+        let SetTermPrimaryResponse {} = self.pooler.peer()?.call(SET_TERM_PRIMARY, request, bound).await?;
         Ok(())
     }
 

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::future::{join, join_all};
+use futures::future::join_all;
 use k8s_openapi::jiff;
 use multigres_crds::v1alpha1::DurabilityPolicy;
 use multigres_planner::succession::{Position, Voter, lsn, successor};
@@ -32,8 +32,6 @@ const DEMOTION: Duration = Duration::from_mins(2);
 const RECRUITMENT: Duration = Duration::from_secs(20);
 /// Longest duration of a promotion, including the first acknowledgment of a standby.
 const PROMOTION: Duration = Duration::from_secs(40);
-/// Time in which the gateways learn the successor from the other poolers.
-const ANNOUNCEMENT: Duration = Duration::from_secs(2);
 /// Interval at which the standbys are asked if the primary has shut down.
 const STREAM_INTERVAL: Duration = Duration::from_millis(50);
 /// Most bytes of WAL that the successor may have left to replay, during which statements would wait.
@@ -143,15 +141,23 @@ impl<'a> Handover<'a> {
             self.standbys.iter().filter(|pooler| pooler.pod() != chosen.pod).map(|pooler| tell(pooler));
         // Readers that do not answer are told later.
         let readers = timeout(RECRUITMENT, join_all(self.readers.iter().map(|reader| tell(reader))));
-        let promotion =
-            self.promote(next, &cohort).map(|result| result.map_err(|error| error.to_string())).shared();
         // While its pooler rewinds the former primary, it claims to serve writes again. Gateways would believe this,
-        // unless another pooler has told them about the successor. The promotion may need its acknowledgment.
+        // unless they know the successor. So if the promotion needs the former primary, the successor says so first.
+        let is_announced = needs_primary && chosen.pod != self.order.from;
+        if is_announced && let Err(error) = next.announce(RECRUITMENT).await {
+            tracing::warn!(%error, "the new primary was not announced");
+        }
+        let promotion = async {
+            if is_announced {
+                recruit(primary.clone(), self.revocation.clone(), RECRUITMENT).await?;
+            }
+            self.promote(next, &cohort).await.map_err(|error| error.to_string())
+        };
+        let promotion = promotion.shared();
         let former = async {
-            let is_promoted = needs_primary || promotion.clone().await.is_ok();
-            if is_promoted && chosen.pod != self.order.from {
+            if is_announced || (chosen.pod != self.order.from && promotion.clone().await.is_ok()) {
                 tracing::info!("handover: rewinding the former primary");
-                drop(join(demotion, sleep(ANNOUNCEMENT)).await);
+                drop(demotion.await);
                 tell(self.leader.pooler).await;
             }
         };

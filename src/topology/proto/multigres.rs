@@ -360,6 +360,38 @@ pub struct SetTermPrimaryRequest {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SetTermPrimaryResponse {}
+/// A SetTermPrimaryRequest that names its receiver. A pooler refuses its own ID, but not with a field that it does not
+/// know.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Announcement {
+    #[prost(message, optional, tag = "1")]
+    pub leader: ::core::option::Option<announcement::Address>,
+    #[prost(message, optional, tag = "2")]
+    pub rule: ::core::option::Option<ShardRule>,
+}
+/// Nested message and enum types in `Announcement`.
+pub mod announcement {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct MarkedId {
+        #[prost(enumeration = "super::id::ComponentType", tag = "1")]
+        pub component: i32,
+        #[prost(string, tag = "2")]
+        pub cell: ::prost::alloc::string::String,
+        #[prost(string, tag = "3")]
+        pub name: ::prost::alloc::string::String,
+        #[prost(bool, tag = "100")]
+        pub mark: bool,
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct Address {
+        #[prost(message, optional, tag = "1")]
+        pub id: ::core::option::Option<MarkedId>,
+        #[prost(string, tag = "2")]
+        pub host: ::prost::alloc::string::String,
+        #[prost(int32, tag = "3")]
+        pub postgres_port: i32,
+    }
+}
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct RewindToSourceRequest {
     /// The primary.
