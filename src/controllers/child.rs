@@ -105,7 +105,12 @@ pub trait Child:
         ready(Ok(()))
     }
 
-    /// Writes the record once the child's objects are applied.
+    /// True if the child's pods must not start before its record is written.
+    fn awaits_record(&self, _cx: &Context) -> bool {
+        false
+    }
+
+    /// Writes the record.
     fn ensure_record(&self, _cx: &Context) -> impl Future<Output = Result<RecordWrite, Trouble>> + Send {
         ready(Ok(RecordWrite::Unchanged))
     }

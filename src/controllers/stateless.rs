@@ -8,7 +8,9 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
 
-use super::child::{Child, Pass, Report, StatusParts, TopologyRecord, own_fields, startup_secrets, topology};
+use super::child::{
+    Child, Pass, Report, StatusParts, TopologyRecord, own_fields, roots, startup_secrets, topology,
+};
 use super::context::Context;
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use crate::status::{Requirement, Survey, Trouble};
@@ -123,7 +125,20 @@ impl Child for MultiCell {
         cx.topology.remove_cell(global, &self.spec).await
     }
 
+    /// A gateway exits if it cannot register.
+    fn awaits_record(&self, cx: &Context) -> bool {
+        !roots::has_workloads(self.uid_str(), cx)
+    }
+
     async fn ensure_record(&self, cx: &Context) -> Result<RecordWrite, Trouble> {
+        if self.awaits_record(cx) {
+            // A pooler waits for the record of its cell, and then fails without that of its database. A shard without
+            // pods may have no right to its root, and reports its problems itself.
+            let has_pods = |shard: &Arc<MultiShard>| roots::has_workloads(shard.uid_str(), cx);
+            for shard in shards_of(self, cx).filter(|shard| !shard.spec.paused).filter(has_pods) {
+                drop(shard.ensure_record(cx).await);
+            }
+        }
         let global = topology::access(cx, self, &self.spec.global_topology).await?;
         topology::written(cx.topology.ensure_cell(&global, &self.spec).await)
     }
@@ -149,13 +164,7 @@ pub async fn registered_in(cell: &MultiCell, cx: &Context, global: &Access) -> O
     if is_deleted_with_cluster(cell, cx) {
         return None;
     }
-    for shard in cx.stores.shards.state() {
-        let belongs = shard.namespace() == cell.namespace()
-            && shard.spec.cluster == cell.spec.cluster
-            && shard.spec.global_topology.root_path == cell.spec.global_topology.root_path;
-        if !belongs || shard.meta().deletion_timestamp.is_some() {
-            continue;
-        }
+    for shard in shards_of(cell, cx) {
         // The topology lists the poolers even if the credentials to ask them are missing.
         let access = topology::of_shard(&shard, cx).await.unwrap_or_else(|_| global.clone());
         let roles = cx.topology.roles(&access, &shard.spec).await;
@@ -165,6 +174,16 @@ pub async fn registered_in(cell: &MultiCell, cx: &Context, global: &Access) -> O
         }
     }
     None
+}
+
+/// The shards in the root of a cell, except those that are being deleted.
+fn shards_of(cell: &MultiCell, cx: &Context) -> impl Iterator<Item = Arc<MultiShard>> {
+    cx.stores.shards.state().into_iter().filter(|shard| {
+        shard.namespace() == cell.namespace()
+            && shard.spec.cluster == cell.spec.cluster
+            && shard.spec.global_topology.root_path == cell.spec.global_topology.root_path
+            && shard.meta().deletion_timestamp.is_none()
+    })
 }
 
 /// True if the cluster that controls a cell is gone or being deleted.

@@ -40,23 +40,26 @@ pub struct Pass<'a> {
 }
 
 impl Pass<'_> {
-    /// Applies the wanted objects, deletes the others, and writes the topology record, unless the child is paused. If
+    /// Writes the topology record, applies the wanted objects and deletes the others, unless the child is paused. If
     /// one object fails, the others are still applied.
     pub async fn apply<K: Child>(&mut self, child: &K, cx: &Context) {
         if child.paused() {
             return;
         }
-        if let Standing::Stopped(_) = self.standing {
+        let unrecorded = match &self.standing {
+            Standing::Owner => ensure_record(child, cx).await,
+            Standing::Unverified(trouble) | Standing::Stopped(trouble) => Some(trouble.clone()),
+        };
+        let is_stopped = matches!(self.standing, Standing::Stopped(_));
+        if is_stopped || (unrecorded.is_some() && child.awaits_record(cx)) {
             self.wanted.hold_new_pods(|key| cx.objects.get(key));
         }
         let mut troubles = mem::take(&mut self.result.troubles);
         self.result = apply(child, cx, &self.wanted.manifests).await;
         troubles.append(&mut self.result.troubles);
         troubles.extend(prune_objects(cx, &self.wanted, child.uid_str()).await);
-        match &self.standing {
-            Standing::Owner => troubles.extend(ensure_record(child, cx).await),
-            Standing::Unverified(trouble) => troubles.push(trouble.clone()),
-            Standing::Stopped(trouble) => troubles.insert(0, trouble.clone()),
+        if let Some(trouble) = unrecorded {
+            troubles.insert(if is_stopped { 0 } else { troubles.len() }, trouble);
         }
         self.result.troubles = troubles;
     }

@@ -79,7 +79,8 @@ async fn claim_root<K: Child>(
     topology::written(result.await)
 }
 
-fn has_workloads(uid: &str, cx: &Context) -> bool {
+/// True if a child has started pods.
+pub fn has_workloads(uid: &str, cx: &Context) -> bool {
     let objects = cx.objects.controlled_by(uid);
     objects.iter().any(|(key, _)| ["StatefulSet", "Deployment"].contains(&key.kind.as_str()))
 }
