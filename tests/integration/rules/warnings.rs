@@ -396,7 +396,7 @@ pub const CHANGED: &[Warned] = &[
     (
         "W18",
         |c| c["spec"]["workloadRevision"] = json!(1),
-        "workloadRevision 5 → 1 reverts the fixes of later revisions: see docs/revisions.md",
+        "workloadRevision 6 → 1 reverts the fixes of later revisions: see docs/revisions.md",
         nothing,
     ),
 ];
