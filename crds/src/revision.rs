@@ -56,6 +56,10 @@ pub enum Feature {
     Failback,
     /// Gateways limit no statement, and wait for their sessions before they end.
     PatientGateways,
+    /// A loop in the container of PostgreSQL replaces its exec probes.
+    Watchdog,
+    /// initdb does not wait for the disk.
+    QuickInitdb,
 }
 
 impl Feature {
@@ -69,9 +73,13 @@ impl Feature {
             Self::StandbyBackups | Self::Retention | Self::LocalPgctld | Self::ParameterFile => REVISION_3,
             Self::ReadPort | Self::ElectionTime | Self::PasswordReload | Self::MonitorRole => REVISION_4,
             Self::BucketCheck => REVISION_5,
-            Self::Handovers | Self::PairRollouts | Self::Readers | Self::Failback | Self::PatientGateways => {
-                REVISION_6
-            }
+            Self::Handovers
+            | Self::PairRollouts
+            | Self::Readers
+            | Self::Failback
+            | Self::PatientGateways
+            | Self::Watchdog
+            | Self::QuickInitdb => REVISION_6,
         }
     }
 

@@ -1,14 +1,34 @@
 //! Liveness probes that restart a hanging PostgreSQL or pooler.
 //!
 //! A process that hangs keeps its connections and its role, and is not replaced until its container is stopped. The
-//! kubelet does this after about 20 seconds. It never interrupts a crash recovery, however long that takes.
+//! kubelet or the watchdog does this after about 20 seconds. Neither interrupts a crash recovery, however long it takes.
 
-use k8s_openapi::api::core::v1::Probe;
+use k8s_openapi::api::core::v1::{Container, Probe};
 
-use super::container::{exec, http_get};
+use super::container::{exec, http_get, with_readiness_interval};
+use super::ports::PGCTLD_HTTP;
 
 /// Fails if the postmaster exists but does not answer.
 const HANG: &str = include_str!("hang.sh");
+
+const WATCHDOG: &str = include_str!("watchdog.sh");
+
+/// Replaces the exec probes of pgctld's container by a loop in it, which runs the command of the liveness probe.
+pub fn with_watchdog(container: Container, socket: &str, sockets: &str, port: &str) -> Container {
+    let check = container.liveness_probe.and_then(|probe| probe.exec?.command).unwrap_or_default();
+    let watchdog = ["sh", "-c", WATCHDOG, "watchdog", socket, sockets, port, &check.len().to_string()]
+        .map(str::to_owned);
+    let command = watchdog.into_iter().chain(check).chain(container.command.into_iter().flatten());
+    // The loop notices a change after up to two seconds, so one failure less finds it as early as an exec probe.
+    let ready =
+        Probe { failure_threshold: Some(2), ..with_readiness_interval(http_get("/ready", PGCTLD_HTTP)) };
+    Container {
+        command: Some(command.collect()),
+        liveness_probe: Some(server(PGCTLD_HTTP)),
+        readiness_probe: Some(ready),
+        ..container
+    }
+}
 
 /// Liveness probe for PostgreSQL, in the container of pgctld.
 pub fn postgresql(sockets: &str, port: &str, data: &str) -> Probe {
@@ -23,8 +43,8 @@ pub fn postgresql(sockets: &str, port: &str, data: &str) -> Probe {
     }
 }
 
-/// Liveness probe for the pooler.
-pub fn pooler(port: i32) -> Probe {
+/// Liveness probe for the pooler or pgctld.
+pub fn server(port: i32) -> Probe {
     Probe {
         period_seconds: Some(5),
         timeout_seconds: Some(5),
@@ -99,10 +119,36 @@ mod tests {
         ended.wait().unwrap();
     }
 
+    /// Each check takes the next result from a file. Pauses are short, and a shell stands in for pgctld.
+    #[test]
+    fn the_watchdog_shows_readiness_and_ends_pgctld_after_four_failures_in_a_row() {
+        const PGCTLD: &str = r#"trap 'wc -l <checks; kill -KILL 0' TERM
+            await() { until [ -e "$1" ]; do sleep 0.01; done; echo "$1"; }
+            touch socket; await socket.hidden
+            touch accepts; await socket
+            rm accepts; await socket.hidden
+            printf '%s\n' 1 1 1 0 1 1 1 1 0 >new; mv new results; await nothing"#;
+        const CHECK: &str =
+            r#"[ -e results ] || exit 0; echo >>checks; exit "$(sed -n "$(wc -l <checks)p" results)""#;
+        let container = Container {
+            command: Some(["sh", "-c", PGCTLD].map(str::to_owned).into()),
+            liveness_probe: Some(exec(&["sh", "-c", CHECK])),
+            ..Container::default()
+        };
+        let mut command = with_watchdog(container, "socket", "/s", "5432").command.unwrap();
+        command[2].insert_str(0, "pg_isready() { [ -e accepts ]; }; sleep() { command sleep \"0.0$1\"; }\n");
+        // It would race with the trap.
+        command[2] = command[2].replace("-QUIT", "-0");
+        let directory = tempfile::tempdir().unwrap();
+        let output =
+            Command::new("timeout").arg("60").args(command).current_dir(&directory).output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&output.stdout), "socket.hidden\nsocket\nsocket.hidden\n8\n");
+    }
+
     /// A restart needs at least twenty seconds without an answer, even on a busy node.
     #[test]
     fn liveness_probes_tolerate_at_least_20_seconds() {
-        for probe in [postgresql("/s", "5432", "/d"), pooler(1)] {
+        for probe in [postgresql("/s", "5432", "/d"), server(1)] {
             assert!(probe.period_seconds.unwrap() * probe.failure_threshold.unwrap() >= 20);
         }
     }

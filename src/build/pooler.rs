@@ -54,6 +54,7 @@ pub const POOLER_DIR: &str = "/data";
 const PGDATA: &str = "/data/pg_data";
 /// Directory of the socket through which the containers of a pod reach PostgreSQL.
 pub const SOCKET_DIR: &str = "/data/pg_sockets";
+const PGCTLD_SOCKET: &str = "/data/pgctld.sock";
 const BACKUPS: &str = "backups";
 /// Name of the volume with the shard's ConfigMap, for pgctld and PostgreSQL.
 pub const CONFIGURATION: &str = "pg-hba";
@@ -137,13 +138,17 @@ impl<'a> Pooler<'a> {
             format!("--grpc-port={PGCTLD_GRPC}"),
             format!("--pg-port={POSTGRES}"),
             format!("--pg-database={}", self.shard.database),
-            format!("--grpc-socket-file={POOLER_DIR}/pgctld.sock"),
+            format!("--grpc-socket-file={PGCTLD_SOCKET}"),
             format!("--pg-hba-template={CONFIGURATION_PATH}/{PG_HBA_FILE}"),
         ];
         if self.shard.pods.has(Feature::LocalPgctld) || self.shard.pods.internal_tls_secret_ref.is_some() {
             // pgctld executes the commands of any client that can connect, but only the pooler in the same pod
             // needs it.
             args.push("--grpc-bind-address=127.0.0.1".to_owned());
+        }
+        if self.shard.pods.has(Feature::QuickInitdb) {
+            // The new directory is only backed up. Every instance then starts from this backup.
+            args.push("--pg-initdb-args=--no-sync".to_owned());
         }
         let mut mounts = self.shared_mounts();
         mounts.push(volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH));
@@ -160,7 +165,7 @@ impl<'a> Pooler<'a> {
         }
         let is_copied = self.pool.pgctld_image.is_some();
         let program = if is_copied { own_image::PGCTLD } else { "/usr/local/bin/pgctld" };
-        let container = Container {
+        let mut container = Container {
             restart_policy: Some("Always".to_owned()),
             command: Some(vec![program.to_owned()]),
             args: Some(args),
@@ -172,6 +177,9 @@ impl<'a> Pooler<'a> {
             volume_mounts: Some(mounts),
             ..container("pgctld", &self.pool.postgres.image, &self.pool.postgres.resources)
         };
+        if self.shard.pods.has(Feature::Watchdog) {
+            container = hang::with_watchdog(container, PGCTLD_SOCKET, SOCKET_DIR, &port_text);
+        }
         own_image::with_programs(self.pool, parameters::with_script(self.shard, container))
     }
 
@@ -235,7 +243,7 @@ impl<'a> Pooler<'a> {
         };
         let mut container = multipooler.container();
         if self.shard.pods.has(Feature::HangProbes) {
-            container.liveness_probe = Some(hang::pooler(POOLER_HTTP));
+            container.liveness_probe = Some(hang::server(POOLER_HTTP));
         }
         if self.shard.pods.has(Feature::Handovers) {
             container.lifecycle = Some(pre_stop::pooler(POSTGRES, PGDATA));

@@ -102,7 +102,10 @@ fn probes_do_not_run_pgctld() {
         let pgctld = container(&pod, "pgctld");
         let probes = [&pgctld.startup_probe, &pgctld.liveness_probe, &pgctld.readiness_probe];
         let commands = probes.into_iter().flatten().filter_map(|probe| probe.exec.as_ref()?.command.as_ref());
-        let words: Vec<&String> = commands.flatten().collect();
+        // The watchdog's check follows its own arguments, and the last word starts pgctld.
+        let start = pgctld.command.as_deref().unwrap();
+        let check = start[..start.len() - 1].iter().skip_while(|word| *word != "watchdog").skip(2);
+        let words: Vec<&String> = commands.flatten().chain(check).collect();
         assert!(!words.is_empty() && !words.iter().any(|word| word.contains("pgctld")), "{words:#?}");
     }
 }

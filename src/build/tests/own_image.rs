@@ -1,7 +1,6 @@
 //! Pods with a PostgreSQL image that lacks pgctld and pgBackRest.
 
 use k8s_openapi::api::batch::v1::Job;
-use k8s_openapi::api::core::v1::Probe;
 use multigres_crds::defaults;
 use multigres_crds::resolve::shards;
 use multigres_crds::v1alpha1::DatabaseImages;
@@ -43,16 +42,8 @@ fn pgctld_is_installed_into_images_without_it() {
         let start = pgctld.command.as_deref().unwrap();
         assert_eq!(start[..2], RUN);
         assert_eq!(start.last().unwrap(), "/multigres/bin/pgctld");
-        let command =
-            |probe: &Option<Probe>| probe.as_ref().unwrap().exec.as_ref().unwrap().command.clone().unwrap();
-        assert_eq!(command(&pgctld.readiness_probe)[..3], [RUN[0], RUN[1], "pg_isready"]);
-        let liveness = command(&pgctld.liveness_probe);
-        assert_eq!(liveness[..2], RUN);
-        // The certificate of pgBackRest's server is renewed without a restart.
-        assert!(
-            liveness.iter().any(|word| word.contains("/multigres/lib/pgbackrest server ")),
-            "{liveness:?}"
-        );
+        // The watchdog has the programs on its path, and renews the certificate of pgBackRest's server.
+        assert!(start.iter().any(|word| word.contains("/multigres/lib/pgbackrest server ")), "{start:?}");
         for name in ["install-pgctld", "check-image", "pgctld"] {
             let container = container(&pod, name);
             assert_eq!(mount_path(container, "multigres"), Some("/multigres"), "{name}");
