@@ -194,6 +194,8 @@ pub fn roles(
         observed.answer.is_none() && poolers.iter().any(|other| other.answer.is_some() && replaces(other))
     };
     let missing = poolers.iter().filter(|observed| observed.is_missing() && !is_former(observed));
+    // A reader cannot lead, so its silence leaves no doubt about the roles.
+    let missing = missing.filter(|observed| !observed.record.is_reader());
     let missing = missing.map(|observed| format!("pooler {}", observed.record.pod()));
     let mut unseen: Vec<String> = unseen.into_iter().chain(missing).collect();
     unseen.sort();

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::state::Membership;
-use super::{Password, Pod, ShardState, Wait};
+use super::{Password, Pod, Pool, ShardState, Wait};
 use crate::roles::PoolerState;
 
 /// Time for which all pods must be ready before a step. Orchestrators and gateways check the instances every five
@@ -144,7 +144,13 @@ impl Guard {
             Self::OwnBackups => shard.foreign.clone().map(|(reason, message)| Wait::Foreign(reason, message)),
             Self::Primary => (!roles.is_led()).then_some(Wait::NoPrimary { can_be_forced: false }),
             Self::AllAnswer => roles.unseen.first().cloned().map(Wait::NoAnswer),
-            Self::AllExist => shard.pod_names().into_iter().find(|pod| is_gone(pod)).map(Wait::Terminating),
+            Self::AllExist => {
+                let is_held = |pod: &str| {
+                    let set = pod.rsplit_once('-').map(|(set, _)| set);
+                    shard.pools.iter().any(|pool| set == Some(&pool.name) && awaits_primary(shard, pool))
+                };
+                shard.pod_names().into_iter().find(|pod| is_gone(pod) && !is_held(pod)).map(Wait::Terminating)
+            }
             Self::StandbysExist => {
                 let goes = |pod: &str| shard.living(pod).is_none_or(|pod| shard.is_leaving(pod));
                 in_cohort(&|pod, _| pod != leaving && goes(pod)).map(Wait::Terminating)
@@ -186,9 +192,15 @@ fn unready(shard: &ShardState) -> Option<Wait> {
             Some(pod) if pod.terminating => Some(Wait::Terminating(pod.name.clone())),
             Some(pod) if pod.ready || (pod.serving && is_due(shard, pod)) => None,
             Some(pod) => Some(Wait::NotReady(pod.name.clone())),
+            None if awaits_primary(shard, pool) => None,
             None => (!pool.is_orphaned()).then(|| Wait::NoPod { pool: pool.name.clone(), ordinal }),
         })
     })
+}
+
+/// True if a pool gets no new pods, because they would be readers without a primary.
+fn awaits_primary(shard: &ShardState, pool: &Pool) -> bool {
+    shard.has_readers && pool.is_read_only && !shard.roles.is_led()
 }
 
 /// True if a pod must be replaced, or can be removed next.

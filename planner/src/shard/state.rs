@@ -51,6 +51,8 @@ pub struct ShardState {
     pub handovers: Handovers,
     /// True if one of only two voters may be replaced, although writes wait until it is back.
     pub rolls_pairs: bool,
+    /// True if the instances of `readOnly` pools are readers.
+    pub has_readers: bool,
 }
 
 /// A pool of a shard.

@@ -60,6 +60,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         growth: volumes::growing(shard, cx),
         handovers: handovers(shard, task == Some(Task::Handover)),
         rolls_pairs: shard.spec.pods.has(Feature::PairRollouts),
+        has_readers: shard.spec.pods.has(Feature::Readers),
         rewinding: if let Some(Task::Repair(pod)) = task { Some(pod) } else { None },
         foreign: backups::stranger(shard, cx).map(|trouble| (trouble.reason, trouble.message)),
         backups: Backups { restorable, ..backups::observe(shard, cx) },

@@ -238,6 +238,9 @@ fn unreachable_poolers_are_named() {
     assert_eq!((seen.serving_writes, seen.unseen), (Unknown, zone().into()));
     let seen = roles(&but(silent("b", PoolerType::Replica)), zone(), AtLeast2);
     assert_eq!(seen.unseen, ["cell zone2", "pooler pod-b"]);
+    let id = Some(Id { cell: "zone-RO".to_owned(), ..id("r") });
+    let reader = ObservedPooler::new(Registered::local(MultiPooler { id, ..MultiPooler::default() }), None);
+    assert_eq!(roles(&[reader], zone(), AtLeast2).unseen, zone());
 }
 
 #[test]

@@ -182,7 +182,7 @@ impl World {
         }
         let step = match decide(&mut self.observe(), &mut ShardMemory::default()).action {
             Some(Action::Backup(step)) => step,
-            Some(Action::End { pod, .. }) => {
+            Some(Action::End { pod, .. } | Action::HandOver { from: pod, .. }) => {
                 assert!(self.run.is_none(), "a pod is replaced while a backup is taken");
                 self.pods[pod_of(&pod)].is_outdated = false;
                 return self.delete(pod_of(&pod));

@@ -53,3 +53,18 @@ fn a_voter_that_became_a_reader_leaves_the_cohort_before_the_next_step() {
     let decision = passes.at(0);
     assert_eq!((decision.action, decision.departures), (None, vec![Departure::Former(PoolerId::default())]));
 }
+
+#[test]
+fn readers_that_wait_for_a_primary_do_not_delay_it() {
+    let mut shard = with_readers();
+    (shard.has_readers, shard.pools[1].desired) = (true, 3);
+    assert!(may_go(&shard, "a-0", Purpose::Force).is_err());
+    shard.unlead();
+    for pod in &mut shard.pods {
+        pod.ready_for = Duration::from_hours(1);
+    }
+    assert_eq!(
+        [Purpose::Force, Purpose::Revive].map(|purpose| may_go(&shard, "a-0", purpose)),
+        [Ok(()), Ok(())]
+    );
+}
