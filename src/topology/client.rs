@@ -245,11 +245,14 @@ async fn point_reader(global: &Access, shard: &MultiShardSpec, reader: &Id) -> R
 async fn hand_over(global: &Access, shard: &MultiShardSpec, order: &HandoverOrder) -> Result<String, String> {
     let (poolers, _) = observe_poolers(global, shard).await;
     Handover::of(&poolers, order)?;
-    let primary = leader_of(&poolers).map_err(|error| error.to_string())?.pooler;
-    if let Err(error) = sql::execute(primary, "checkpoint".to_owned(), order.checkpoint).await {
+    let primary = leader_of(&poolers).map_err(|error| error.to_string())?;
+    if let Err(error) = sql::execute(primary.pooler, "checkpoint".to_owned(), order.checkpoint).await {
         tracing::warn!(%error, "the handover begins without a checkpoint");
     }
     let (poolers, _) = observe_poolers(global, shard).await;
+    if cohort_leader(&poolers).is_some_and(|now| now.rule.rule_number != primary.rule.rule_number) {
+        return Err("the cohort has changed during the checkpoint".to_owned());
+    }
     Handover::of(&poolers, order)?.carry_out(shard.durability_policy).await
 }
 

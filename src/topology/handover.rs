@@ -68,9 +68,8 @@ impl<'a> Handover<'a> {
         let leader = cohort_leader(poolers).filter(|leader| leader.pooler.pod() == order.from);
         let leader = leader.ok_or("it is not known to be the primary")?;
         let term = leader.rule.rule_number.unwrap_or_default().coordinator_term;
-        if poolers.iter().any(|observed| observed.promised() > Some(term)) {
-            return Err("an orchestrator has begun an election".to_owned());
-        }
+        // A standby keeps its promise after an abandoned election. During an election, it does not stream.
+        let term = poolers.iter().filter_map(ObservedPooler::promised).fold(term, i64::max);
         let find = |id: &Id| poolers.iter().find(|observed| observed.record().id.as_ref() == Some(id));
         let others = leader.rule.cohort_members.iter().filter(|id| leader.pooler.id.as_ref() != Some(id));
         let following = others.map(|id| find(id).filter(|observed| observed.streams()));
