@@ -61,6 +61,8 @@ pub struct Cluster {
     pub report: Report,
     pub watch: Watch,
     pub journal: Journal,
+    /// Time from the first `kubectl apply` to the first write.
+    pub first_write: Duration,
     client: Client,
     kubectl: Kubectl,
 }
@@ -103,21 +105,19 @@ impl Cluster {
         let password = manifest.password.clone().or(connection.password);
         let password = password.context("the connection Secret has no password")?;
         let journal = Journal::start(Gateway::new(port, manifest.database, password));
-        let cluster = Self { manifest, report: report.clone(), watch, journal, client, kubectl };
-        let applied = cluster.report.clone();
+        let first_write = Duration::ZERO;
+        let cluster = Self { manifest, report: report.clone(), watch, journal, first_write, client, kubectl };
         let serves = async {
             cluster.until("servingWrites is True", |seen| seen.database().serving_writes == Truth::True).await
         };
         let writes = async {
             cluster.advance(1).await?;
-            applied.time(
-                &format!("{}: from apply to the first write", cluster.manifest.cluster),
-                began.elapsed(),
-            );
-            anyhow::Ok(())
+            let took = began.elapsed();
+            report.time(&format!("{}: from apply to the first write", cluster.manifest.cluster), took);
+            anyhow::Ok(took)
         };
-        tokio::try_join!(serves, writes)?;
-        Ok(cluster)
+        let (_, first_write) = tokio::try_join!(serves, writes)?;
+        Ok(Self { first_write, ..cluster })
     }
 
     /// Changes the manifest by replacing text, and applies it.
@@ -164,14 +164,22 @@ impl Cluster {
 
     /// Runs pgbench directly in the PostgreSQL of a pod, without a gateway.
     pub async fn local_pgbench(&self, pod: &str, options: &[&str]) -> anyhow::Result<String> {
-        let url = self.local_url();
-        let mut command = vec!["sh", "-c", WITH_PASSWORD, "pgbench"];
-        command.extend(options);
-        command.push(&url);
-        self.exec(pod, &command).await
+        self.pgbench(pod, &self.local_url(), options).await
     }
 
-    fn local_url(&self) -> String {
+    /// Transactions per second of pgbench in a pod.
+    pub async fn rate(&self, pod: &str, url: &str, options: &[&str]) -> anyhow::Result<f64> {
+        let output = self.pgbench(pod, url, options).await?;
+        let rate =
+            output.lines().find_map(|line| line.strip_prefix("tps = ")?.split(' ').next()?.parse().ok());
+        rate.with_context(|| format!("pgbench reports no rate: {output}"))
+    }
+
+    async fn pgbench(&self, pod: &str, url: &str, options: &[&str]) -> anyhow::Result<String> {
+        self.exec(pod, &[&["sh", "-c", WITH_PASSWORD, "pgbench"], options, &[url]].concat()).await
+    }
+
+    pub fn local_url(&self) -> String {
         format!("postgresql://postgres@/{}?host=/data/pg_sockets", self.manifest.database)
     }
 

@@ -7,13 +7,15 @@ use anyhow::{Context, bail, ensure};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::ResourceExt;
 use kube::api::{Api, EvictParams};
-use testbed::Process;
+use testbed::{Node, Process};
 use tokio::time::{sleep, timeout};
 
 use super::volumes::data_claim;
 use crate::bench::Bench;
 use crate::cluster::{Cluster, PATIENCE, Seen};
+use crate::consensus::Consensus;
 use crate::episode::Episode;
+use crate::idle::until_served;
 use crate::patients::Patients;
 
 /// A paused operator does not hand over. So the pod ends after its wait, and the orchestrators elect a primary.
@@ -156,4 +158,28 @@ pub fn postmaster(processes: &[Process]) -> Option<Process> {
     let servers: Vec<_> = processes.iter().filter(|process| process.name.starts_with("postgres")).collect();
     let root = servers.iter().find(|process| servers.iter().all(|other| other.pid != process.parent));
     root.map(|process| (*process).clone())
+}
+
+/// `kill -9` of both containers of an instance. The kubelet starts them again.
+pub async fn kill_instance(cluster: &Cluster, node: &Node, pod: &str) -> anyhow::Result<()> {
+    for process in first_processes(cluster, node, pod).await? {
+        node.signal("KILL", &process).await?;
+    }
+    cluster.report.command(&format!("kill -9 # all of {pod}"), "");
+    Ok(())
+}
+
+/// The processes with which the containers of an instance end.
+pub async fn first_processes(cluster: &Cluster, node: &Node, pod: &str) -> anyhow::Result<Vec<Process>> {
+    let (pod, mut first) = (cluster.api::<Pod>().get(pod).await?, Vec::new());
+    for name in ["multipooler", "pgctld"] {
+        let processes = node.processes(&container(&pod, name)?).await?;
+        first.push(processes.into_iter().find(|process| process.name == name).context("it does not run")?);
+    }
+    Ok(first)
+}
+
+/// Waits until writes are served in a later term than `former` had. The same instance may lead again.
+pub async fn another_term(cluster: &Cluster, former: &Consensus) -> anyhow::Result<()> {
+    until_served(cluster.client(), &cluster.manifest, (former.number.0, i64::MAX)).await.map(drop)
 }

@@ -16,6 +16,7 @@ use tonic_prost::ProstCodec;
 
 use super::backups::{ended, request};
 use super::failover::{another_primary, primary};
+use super::handover::switch_in_turns;
 use crate::bench::{Bench, delete_namespace, two_cells};
 use crate::cluster::{Cluster, Manifest, Seen, create_namespace};
 use crate::episode::Episode;
@@ -26,11 +27,13 @@ const ETCD: u16 = 2379;
 /// Time after which a silent server counts as refusing.
 const SILENCE: Duration = Duration::from_secs(10);
 
-/// A cluster with internal TLS serves SQL, survives a failover, takes a backup, and gets another instance. Poolers
+/// A cluster with internal TLS serves SQL, hands over, survives a deletion, takes a backup, and gets another instance. Poolers
 /// and etcd accept only clients with the certificate.
 pub async fn a_cluster_works_with_internal_tls(bench: &mut Bench) -> anyhow::Result<()> {
     create_namespace(&bench.node, NAMESPACE).await?;
     let mut cluster = Cluster::serving(&bench.node, &bench.report, manifest()).await?;
+    whole(&cluster, 3).await?;
+    switch_in_turns(&cluster, 3).await?;
     whole(&cluster, 3).await?;
 
     let former = primary(&cluster).await?;

@@ -5,6 +5,7 @@ mod boundary;
 mod bringup;
 mod cell_etcd;
 mod certificates;
+mod clients;
 mod etcd;
 pub mod external;
 pub mod failover;
@@ -13,6 +14,7 @@ mod forced;
 mod handover;
 mod hang;
 mod internal_tls;
+mod interruptions;
 mod logins;
 mod neighbors;
 mod network_policies;
@@ -24,6 +26,7 @@ mod password;
 mod plugin;
 mod privileges;
 pub mod proposal;
+mod readers;
 mod reads;
 mod renewal;
 pub mod replicas;
@@ -32,6 +35,7 @@ mod rollout;
 mod scaling;
 mod shards;
 mod sizing;
+mod speed;
 mod stranded;
 pub mod upgrade;
 mod volumes;
@@ -86,6 +90,9 @@ macro_rules! scenario {
 
 /// A scenario that takes long.
 macro_rules! long {
+    (soak $theme:ident::$name:ident, $title:literal) => {
+        Scenario { long: true, ..soak!($theme::$name, $title) }
+    };
     ($theme:ident::$name:ident, $title:literal) => {
         Scenario { long: true, ..scenario!($theme::$name, $title) }
     };
@@ -111,7 +118,14 @@ pub const SCENARIOS: &[Scenario] = &[
     ),
     scenario!(failover::a_drain_evicts_one_instance_at_a_time, "kubectl drain evicts two instances"),
     soak!(handover::the_primary_moves_without_a_failed_statement, "Switchovers in a row"),
-    scenario!(handover::clients_reach_postgresql_directly, "Direct access, and a long statement"),
+    long!(interruptions::the_operator_is_killed_in_each_step, "Handovers lose the operator"),
+    long!(interruptions::the_successor_is_killed_in_each_step, "Handovers lose the successor"),
+    scenario!(clients::clients_reach_postgresql_directly, "Direct access, and a long statement"),
+    long!(clients::the_table_of_clients_is_true, "Drivers and tools connect"),
+    long!(
+        clients::gateways_drain_and_share_their_certificate,
+        "A gateway drains, and direct access gets TLS"
+    ),
     scenario!(plugin::kubectl_multigres_manages_a_database, "kubectl multigres manages a database"),
     scenario!(failures::databases_survive_a_kubelet_restart, "The kubelet is killed"),
     long!(failures::databases_survive_an_outage_of_etcd, "etcd is unreachable for a minute"),
@@ -172,10 +186,7 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(proposal::postgresql_17_of_an_official_image_runs, "The official image of PostgreSQL 17"),
     long!(parameters::parameters_reach_every_instance, "Parameters of PostgreSQL change"),
     long!(sizing::automatic_sizing_is_measured, "pgbench with and without automatic sizing"),
-    Scenario {
-        soaks: true,
-        ..long!(bringup::clusters_come_up_without_help, "Clusters are created one after another")
-    },
+    long!(soak bringup::clusters_come_up_without_help, "Clusters are created one after another"),
     long!(neighbors::each_client_reaches_only_its_database, "Two databases fail over under open sessions"),
     long!(neighbors::shared_gateways_are_separated, "Two stored databases get gateways of their own"),
     long!(
@@ -194,10 +205,9 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(shards::the_proposals_shards_serve, "The sharded manifest of the proposal"),
     long!(shards::each_shard_is_restored_from_a_volume, "Shards fail over, and are restored from volumes"),
     long!(shards::each_shard_is_restored_from_a_bucket, "Shards fail over, and are restored from a bucket"),
-    Scenario {
-        soaks: true,
-        ..long!(handover::two_voters_and_a_reader_are_rolled_out, "A shard has two voters and a reader")
-    },
+    long!(soak handover::two_voters_are_rolled_out, "A shard has two voters"),
+    long!(soak readers::a_reader_follows_each_primary, "A shard with a reader fails over"),
+    long!(soak speed::revisions_are_compared, "The speed of two revisions"),
     long!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
     long!(internal_tls::a_cluster_works_with_internal_tls, "TLS between the components"),
     long!(network_policies::other_namespaces_reach_only_gateways, "Pods of other namespaces connect"),

@@ -69,6 +69,7 @@ pub async fn postgresql_17_of_an_official_image_runs(bench: &mut Bench) -> anyho
     let version = version(&cluster).await?;
     ensure!(version.contains(" 17."), "{version}");
     Episode::begin(&cluster, "PostgreSQL 17 of an official image").disrupting_none().end(&cluster).await?;
+    super::handover::switch_in_turns(&cluster, 3).await?;
     let namespace = cluster.manifest.namespace;
     drop(cluster);
     delete_namespace(&bench.node, namespace).await

@@ -80,7 +80,7 @@ pub async fn clients_get_a_renewed_certificate(bench: &mut Bench) -> anyhow::Res
 }
 
 /// Writes a certificate to the Secret of the gateway.
-async fn store(kubectl: &Kubectl, namespace: &str, server: &Identity) -> anyhow::Result<()> {
+pub async fn store(kubectl: &Kubectl, namespace: &str, server: &Identity) -> anyhow::Result<()> {
     let secret = json!({
         "apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/tls",
         "metadata": {"name": SECRET, "namespace": namespace},

@@ -71,12 +71,10 @@ fn manifest(sizing: &str, namespace: &'static str) -> anyhow::Result<Manifest> {
 /// Transactions per second of the primary.
 async fn rate(cluster: &Cluster, load: &str) -> anyhow::Result<f64> {
     let options = [load, "--client=4", "--jobs=2", "--time=30"];
-    let output = cluster.local_pgbench(&primary(cluster).await?, &options).await?;
-    let rate = output.lines().find_map(|line| line.strip_prefix("tps = ")?.split(' ').next()?.parse().ok());
-    rate.with_context(|| format!("pgbench reports no rate: {output}"))
+    cluster.rate(&primary(cluster).await?, &cluster.local_url(), &options).await
 }
 
-fn median(mut rates: Vec<f64>) -> f64 {
+pub fn median(mut rates: Vec<f64>) -> f64 {
     rates.sort_by(f64::total_cmp);
     rates[rates.len() / 2]
 }

@@ -40,7 +40,7 @@ pub use images::Image;
 pub use kubeconfig::client_config;
 pub use kubectl::{Kubectl, KubectlOutput};
 pub use node::{Node, NodeOptions, Process};
-pub use packages::{promtool, shellcheck};
+pub use packages::{install_packages, promtool, shellcheck};
 pub use plugin::Plugin;
 pub use pods::set_pod_ready;
 pub use process::{ProcessEnded, ProcessGroup};

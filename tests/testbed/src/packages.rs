@@ -36,12 +36,15 @@ pub fn install() -> anyhow::Result<()> {
     if missing.is_empty() {
         return Ok(());
     }
-    report(&format!("installing {}", missing.join(", ")));
-    apt_get(["update", "--quiet"].as_slice())
-        .and_then(|()| {
-            apt_get(&[&["install", "--yes", "--no-install-recommends"], missing.as_slice()].concat())
-        })
+    install_packages(&missing)
         .with_context(|| format!("a real node needs the Debian packages {}", missing.join(", ")))
+}
+
+/// Installs packages with apt.
+pub fn install_packages(packages: &[&str]) -> anyhow::Result<()> {
+    report(&format!("installing {}", packages.join(", ")));
+    apt_get(&["update", "--quiet"])?;
+    apt_get(&[&["install", "--yes", "--no-install-recommends"], packages].concat())
 }
 
 /// Path of `promtool`, which checks and tests the rules of Prometheus.

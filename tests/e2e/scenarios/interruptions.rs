@@ -1,0 +1,83 @@
+//! Handovers that lose the operator or the successor.
+
+use anyhow::Context;
+use futures::future::select_ok;
+use futures::{AsyncBufReadExt, TryStreamExt};
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::{ListParams, LogParams};
+use kube::{Api, ResourceExt};
+use testbed::Node;
+use tokio::time::timeout;
+
+use super::failover::first_processes;
+use super::handover::{next_turn, request};
+use crate::bench::{Bench, OPERATOR_NAMESPACE, operator_is_scaled};
+use crate::cluster::{Cluster, PATIENCE, Seen};
+use crate::episode::Episode;
+
+/// The lines that the operator logs before the steps of a handover.
+const STEPS: [&str; 4] =
+    ["recruiting the primary", "recruiting the standbys", "promoting", "rewinding the former primary"];
+
+pub async fn the_operator_is_killed_in_each_step(bench: &mut Bench) -> anyhow::Result<()> {
+    let exits = bench.exits.clone();
+    let (cluster, node) = bench.cluster().await?;
+    for step in STEPS {
+        let episode = Episode::begin(cluster, &format!("the operator killed while {step}")).disrupting_all();
+        let (from, to) = next_turn(cluster).await?;
+        let replica = hand_over_until(cluster, node, (&from, &to), step).await?;
+        exits.kill(node, &replica).await?;
+        recover(cluster, episode).await?;
+        // The kubelet would delay each further restart for longer.
+        node.kubectl().must(["-n", OPERATOR_NAMESPACE, "delete", "pod", &replica.name_any()]).await?;
+        operator_is_scaled(node).await?;
+    }
+    Ok(())
+}
+
+pub async fn the_successor_is_killed_in_each_step(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, node) = bench.cluster().await?;
+    for step in STEPS {
+        let episode = Episode::begin(cluster, &format!("the successor killed while {step}")).disrupting_all();
+        let (from, to) = next_turn(cluster).await?;
+        let processes = first_processes(cluster, node, &to).await?;
+        hand_over_until(cluster, node, (&from, &to), step).await?;
+        for process in processes {
+            node.signal("KILL", &process).await?;
+        }
+        recover(cluster, episode).await?;
+    }
+    Ok(())
+}
+
+/// Requests a handover, and returns the replica of the operator as soon as it begins a step.
+async fn hand_over_until(
+    cluster: &Cluster,
+    node: &Node,
+    (from, to): (&str, &str),
+    step: &str,
+) -> anyhow::Result<Pod> {
+    let pods: Api<Pod> = Api::namespaced(node.client(), OPERATOR_NAMESPACE);
+    let from_now = LogParams { follow: true, tail_lines: Some(0), ..LogParams::default() };
+    let (line, mut replicas) = (&format!("handover: {step}"), Vec::new());
+    for pod in pods.list(&ListParams::default()).await? {
+        let mut log = Box::pin(pods.log_stream(&pod.name_any(), &from_now).await?).lines();
+        replicas.push(Box::pin(async move {
+            while !log.try_next().await?.context("the log has ended")?.contains(line) {}
+            anyhow::Ok(pod)
+        }));
+    }
+    request(cluster, from, to).await?;
+    Ok(timeout(PATIENCE, select_ok(replicas)).await.context("the step does not begin")??.0)
+}
+
+/// Waits until the request has ended in one way or another, and the shard serves again.
+async fn recover(cluster: &Cluster, episode: Episode) -> anyhow::Result<()> {
+    cluster.advance(100).await?;
+    let has_ended = |seen: &Seen| {
+        let state = seen.shard()?.status.as_ref()?.switchover.as_ref()?;
+        Some(state.ended && state.at == seen.cluster.spec.switchover.as_ref()?.at)
+    };
+    cluster.until("the request has ended", |seen| has_ended(seen) == Some(true)).await?;
+    episode.end(cluster).await
+}
