@@ -13,6 +13,7 @@ use crate::{Moment, Reason};
 
 /// The desired and the observed state of a shard.
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct ShardState {
     /// The moment of the observation.
     pub now: Moment,
