@@ -7,8 +7,9 @@ fn prefer(cluster: &mut Value, cell: &str) {
 }
 
 pub fn switch(cluster: &mut Value, to: &str) {
+    let name = cluster["metadata"]["name"].as_str().unwrap().to_owned();
     let shard = multigres_crds::names::Shard {
-        cluster: "sound",
+        cluster: &name,
         database: "full",
         table_group: "default",
         shard: "0-inf",
