@@ -20,7 +20,7 @@ pub fn gateway(ports: &[i32], seconds: i32) -> Lifecycle {
     script("drain", DRAIN, ports, [DEREGISTRATION_SECONDS.to_string(), seconds.to_string()])
 }
 
-/// Lets the pooler of a primary wait for a handover. That of a standby ends at once.
+/// Lets the pooler of a primary wait for a handover. That of a standby ends at once if it has a primary.
 pub fn pooler(port: i32, data: &str) -> Lifecycle {
     script("await-handover", AWAIT_HANDOVER, &[port], [data.to_owned(), HANDOVER_SECONDS.to_string()])
 }
@@ -41,6 +41,7 @@ mod tests {
     use std::fs;
     use std::net::{TcpListener, TcpStream};
     use std::process::Command;
+    use std::time::UNIX_EPOCH;
 
     use super::*;
 
@@ -68,5 +69,10 @@ mod tests {
         fs::write(directory.path().join("postgresql.auto.conf"), "primary_conninfo = ''").unwrap();
         assert_eq!(pauses(pooler(port, data), &handover), 5);
         assert_eq!(pauses(pooler(port, data), ""), 0, "it is a standby now");
+        fs::write(directory.path().join("postgresql.auto.conf"), "primary_conninfo = ''").unwrap();
+        assert_eq!(pauses(pooler(port, data), &handover), 5, "the handover began before the hook");
+        fs::write(directory.path().join("postgresql.auto.conf"), "primary_conninfo = ''").unwrap();
+        fs::File::open(directory.path().join("standby.signal")).unwrap().set_modified(UNIX_EPOCH).unwrap();
+        assert_eq!(pauses(pooler(port, data), ""), 0, "it has had no primary for long");
     }
 }
