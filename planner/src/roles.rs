@@ -77,7 +77,7 @@ pub enum HiddenFault {
     /// PostgreSQL opens no session because the data volume is full.
     FullVolume,
     /// PostgreSQL was promoted, but its pooler refuses queries. This remains if the promotion took longer than the
-    /// orchestrator waited for it.
+    /// orchestrator waited for it, or if the operator died while the primary drained for a handover.
     UnfinishedPromotion,
 }
 

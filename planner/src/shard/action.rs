@@ -122,7 +122,7 @@ impl Action {
     pub fn is_planned(&self) -> bool {
         match self {
             Self::End { cause, .. } => !cause.deposes() && !cause.restarts(),
-            Self::HandOver { cause, .. } => *cause != Cause::Drained,
+            Self::HandOver { cause, .. } => !cause.is_urgent(),
             Self::Move(_) | Self::LeaveCohort(_) | Self::Shrink { .. } => true,
             _ => false,
         }
@@ -163,6 +163,11 @@ impl Cause {
         matches!(self, Self::Abandoned | Self::Fault(_))
     }
 
+    /// True if a handover cannot wait, because the primary serves no writes, or soon will not.
+    pub(super) fn is_urgent(&self) -> bool {
+        *self == Self::Drained || self.deposes()
+    }
+
     /// True if a lost instance gets a new pod.
     pub fn restarts(&self) -> bool {
         matches!(self, Self::Silent | Self::Stopped)
@@ -179,7 +184,7 @@ impl fmt::Display for Cause {
                 "its data volume is full, and PostgreSQL opens no session; request a larger volume"
             }
             Self::Fault(HiddenFault::UnfinishedPromotion) => {
-                "its promotion did not finish, and its pooler refuses queries"
+                "its promotion or handover did not finish, and its pooler refuses queries"
             }
             Self::Silent => {
                 "its PostgreSQL has accepted no connections for a minute, while all other instances do"

@@ -169,7 +169,7 @@ pub(super) fn to_preferred(shard: &ShardState, memory: &ShardMemory) -> Option<A
 }
 
 /// The next attempt at a handover, or the reason why it waits. None if a handover is impossible.
-fn attempt(
+pub(super) fn attempt(
     shard: &ShardState,
     ShardMemory { tenure, .. }: &ShardMemory,
     to: Option<&str>,
@@ -179,7 +179,7 @@ fn attempt(
     let from = primary(shard).filter(|pod| !pod.has_old_password)?;
     let to = successor(shard, from, to)?;
     let attempts = tenure.attempts_for(&cause);
-    let has_time = cause != Cause::Drained;
+    let has_time = !cause.is_urgent();
     if !shard.now.is_due(attempts.map(|attempts| attempts.last), RETRY_INTERVAL)
         || (has_time && !shard.now.is_due(tenure.elected, shard.handovers.gap))
     {

@@ -7,12 +7,13 @@
 //! the primary writes a newer rule, or when there is another primary.
 //!
 //! The other cause is a [`HiddenFault`]. If only PostgreSQL were ended, its pooler would start it again before another
-//! primary is elected. So the pod is ended. In both cases, the standbys have every acknowledged write.
+//! primary is elected. So the pod is ended, unless it can still hand over. In both cases, the standbys have every
+//! acknowledged write.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Action, Cause, Outcome, Purpose, ShardMemory, ShardState, may_go};
+use super::{Action, Cause, Outcome, Purpose, ShardMemory, ShardState, handover, may_go};
 use crate::Moment;
 use crate::roles::{HiddenFault, Role};
 
@@ -24,6 +25,8 @@ const REPLACE_AFTER: Duration = Duration::from_mins(1);
 const FULL_AFTER: Duration = Duration::from_secs(30);
 /// Time after which a promotion does not end any more. A pooler waits 30 seconds for PostgreSQL.
 const PROMOTION_TIMEOUT: Duration = Duration::from_mins(1);
+/// Time after which a primary that refuses queries hands over. A promotion that still runs ends first.
+const HAND_OVER_AFTER: Duration = Duration::from_secs(10);
 /// Time after which a fault that is no longer observed counts as over. Orchestrators rewind a stranded standby again
 /// and again, and it then follows for some seconds each time.
 const RECOVERED: Duration = Duration::from_secs(20);
@@ -95,8 +98,23 @@ impl Faults {
     }
 }
 
-/// Proposes to end the pod of the primary.
+/// Proposes to replace the primary.
 pub(super) fn propose(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
+    depose(shard, memory).or_else(|| hand_over(shard, memory))
+}
+
+/// Proposes a handover if only the pooler of the primary refuses queries, as after a handover whose operator died.
+fn hand_over(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
+    let refuses = HiddenFault::UnfinishedPromotion;
+    let (fault, period) = memory.faults.hidden.filter(|_| shard.roles.hidden_fault() == Some(refuses))?;
+    let primary = shard.living(shard.roles.primary.as_ref()?)?;
+    may_go(shard, &primary.name, Purpose::Resign).ok()?;
+    let attempt = handover::attempt(shard, memory, None, Cause::Fault(fault))?.ok();
+    attempt.filter(|_| shard.now.since(period.first) >= HAND_OVER_AFTER)
+}
+
+/// Proposes to end the pod of the primary.
+fn depose(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
     let primary = shard.living(shard.roles.primary.as_ref()?)?;
     let works = shard.roles.is_led() && shard.has_copies_without("");
     if works || shard.now < memory.faults.next_eviction {

@@ -43,6 +43,8 @@ pub enum Purpose {
     Switch,
     /// The primary hands over, because its pod terminates. This cancels a backup.
     Drain,
+    /// The primary hands over, because its pooler refuses queries. This also cancels a backup.
+    Resign,
 }
 
 /// A condition for a disruption.
@@ -113,6 +115,7 @@ impl Purpose {
             Self::Move =>        &[&[RightPassword]],
             Self::Switch =>      &[PLANNED, HEALTHY],
             Self::Drain =>       &[&[NoRewind, Primary, StandbysExist, CohortFollows]],
+            Self::Resign =>      &[&[NoRewind, AllAnswer, StandbysExist, CohortFollows]],
         }
     }
 }

@@ -98,6 +98,22 @@ fn a_primary_whose_promotion_did_not_end_is_deposed_if_a_standby_follows() {
 }
 
 #[test]
+fn a_primary_that_refuses_queries_hands_over_before_it_is_deposed() {
+    let drained = |shard: &mut ShardState| {
+        full(shard);
+        shard.member("a-1").hidden_fault = Some(HiddenFault::UnfinishedPromotion);
+    };
+    let attempts = "10: hand over to a-0, 20: hand over to a-0, 30: hand over to a-0, 60: depose a-1";
+    check(
+        drained,
+        &[
+            ("every attempt fails", |_| {}, attempts),
+            ("somebody does not answer", |shard| shard.roles.unseen.push("pooler c-0".to_owned()), ""),
+        ],
+    );
+}
+
+#[test]
 fn primaries_are_deposed_at_least_five_minutes_apart() {
     let mut passes = Passes::new(shard(), all_stranded);
     assert_eq!(passes.during(0..61), "60: depose a-1");

@@ -14,7 +14,8 @@ impl World {
             Action::End { pod, cause, .. } => self.judge_end(slot_of(pod), cause, &check),
             Action::HandOver { from, to, .. } => {
                 let (from, to) = (slot_of(from), slot_of(to));
-                check(self.primary == Some(from) && self.serves_writes(), "a standby hands over");
+                let can_resign = self.serves_writes() || self.fault == Some(HiddenFault::UnfinishedPromotion);
+                check(self.primary == Some(from) && can_resign, "a standby hands over");
                 check(self.works(to) && self.is_present(to), "the successor does not work");
                 check(self.pods[&from].password == self.password, "the former primary cannot log in");
                 check(self.cohort.iter().all(|member| self.is_present(*member)), "a voter is away");

@@ -175,7 +175,7 @@ impl World {
             }
             Action::End { pod, .. } => self.doom(slot_of(pod)),
             Action::HandOver { from, to, .. } if !self.refuses_handovers => {
-                self.primary = Some(slot_of(to));
+                (self.primary, self.fault) = (Some(slot_of(to)), None);
                 self.pods.get_mut(&slot_of(from)).unwrap().follows = true;
                 self.end_promises();
             }
