@@ -35,6 +35,7 @@ pub(crate) mod testing;
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
+use futures::future::BoxFuture;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, TopologyReference, Truth};
 
 pub use backups::BackupOrder;
@@ -187,11 +188,15 @@ pub trait Topology: Send + Sync + 'static {
 
     /// Makes a standby the primary. Returns its pod, or the reason why this failed. Dropping the future leaves the
     /// shard without a primary until its orchestrators elect one.
+    ///
+    /// The primary first writes a checkpoint, so that it has little left to write while statements wait. The handover
+    /// waits for it until `hurry` is ready.
     async fn hand_over(
         &self,
         _global: &Access,
         _shard: &MultiShardSpec,
         _order: &HandoverOrder,
+        _hurry: BoxFuture<'_, ()>,
     ) -> Result<String, String> {
         Err(Error::Absent.to_string())
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures::future::join_all;
+use futures::future::{BoxFuture, join_all};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, Truth};
 use prost::Message;
@@ -27,6 +27,8 @@ use super::{
 
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
 const TRANSACTION: Duration = Duration::from_secs(15);
+/// Longest duration of the checkpoint before a handover.
+const CHECKPOINT: Duration = Duration::from_mins(2);
 
 /// A client of running Multigres components.
 #[derive(Clone, Copy, Debug, Default)]
@@ -233,7 +235,10 @@ async fn rewind(global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<
     let is_target = |observed: &&ObservedPooler| observed.record().id.as_ref() == Some(pooler);
     let lost = poolers.iter().find(is_target).filter(|_| leader.pooler.id.as_ref() != Some(pooler));
     let lost = lost.ok_or_else(|| Error::NotRegistered { what: format!("a standby {}", pooler.name) })?;
-    repair::rewind(lost.record(), leader.pooler).await
+    tokio::select! {
+        rewound = repair::rewind(lost.record(), leader.pooler) => rewound,
+        never = repair::archive_continually(leader.pooler) => match never {},
+    }
 }
 
 /// Makes a reader follow the current primary.
@@ -242,12 +247,21 @@ async fn point_reader(global: &Access, shard: &MultiShardSpec, reader: &Id) -> R
     leader_of(&poolers)?.lead(&global.pooler(reader).await?).await
 }
 
-async fn hand_over(global: &Access, shard: &MultiShardSpec, order: &HandoverOrder) -> Result<String, String> {
+async fn hand_over(
+    global: &Access,
+    shard: &MultiShardSpec,
+    order: &HandoverOrder,
+    hurry: BoxFuture<'_, ()>,
+) -> Result<String, String> {
     let (poolers, _) = observe_poolers(global, shard).await;
     Handover::of(&poolers, order)?;
     let primary = leader_of(&poolers).map_err(|error| error.to_string())?;
-    if let Err(error) = sql::execute(primary.pooler, "checkpoint".to_owned(), order.checkpoint).await {
-        tracing::warn!(%error, "the handover begins without a checkpoint");
+    let checkpoint = tokio::select! {
+        written = sql::execute(primary.pooler, "checkpoint".to_owned(), CHECKPOINT) => written.map_err(|error| error.to_string()),
+        () = hurry => Err("the pod of the primary terminates".to_owned()),
+    };
+    if let Err(error) = checkpoint {
+        tracing::warn!(error, "the handover begins without a checkpoint");
     }
     let (poolers, _) = observe_poolers(global, shard).await;
     if cohort_leader(&poolers).is_some_and(|now| now.rule.rule_number != primary.rule.rule_number) {
@@ -405,8 +419,9 @@ impl Topology for Client {
         global: &Access,
         shard: &MultiShardSpec,
         order: &HandoverOrder,
+        hurry: BoxFuture<'_, ()>,
     ) -> Result<String, String> {
-        hand_over(global, shard, order).await
+        hand_over(global, shard, order, hurry).await
     }
 
     async fn backups(&self, global: &Access, shard: &MultiShardSpec) -> Result<Vec<StoredBackup>, Error> {

@@ -48,9 +48,6 @@ pub struct HandoverOrder {
     pub to: String,
     /// The current time.
     pub at: jiff::Timestamp,
-    /// Time for which the primary may write a checkpoint first, so that it has little left to write while statements
-    /// wait.
-    pub checkpoint: Duration,
 }
 
 /// A handover of a healthy cohort.

@@ -1,10 +1,13 @@
 //! Calls to poolers that repair an instance.
 
+use std::convert::Infallible;
 use std::time::Duration;
 
-use super::Error;
+use tokio::time::sleep;
+
 use super::proto::multigres::{MultiPooler, RewindToSourceRequest, RewindToSourceResponse};
 use super::registered::Registered;
+use super::{Error, sql};
 
 /// Only v0.1.0 has this method. Poolers of later versions rewind themselves.
 const REWIND_TO_SOURCE: &str = "/consensus.MultiPoolerConsensus/RewindToSource";
@@ -12,6 +15,8 @@ const REWIND_TO_SOURCE: &str = "/consensus.MultiPoolerConsensus/RewindToSource";
 /// Longest duration of a rewind. It is long enough to compare any two data directories, because a pooler aborts a
 /// rewind when the caller stops waiting, and leaves unusable data behind.
 pub const REWIND: Duration = Duration::from_mins(30);
+/// Interval at which a primary archives its WAL during a rewind.
+const SWITCH_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Makes a pooler discard the WAL that its primary does not have. PostgreSQL is stopped in the meantime, and only
 /// restarted if there is nothing to discard. Poolers of later versions, which rewind themselves, refuse the call as
@@ -23,6 +28,18 @@ pub async fn rewind(pooler: &Registered<MultiPooler>, primary: &MultiPooler) -> 
         return Ok(());
     }
     Err(Error::Invalid { what: format!("the rewind of {}", pooler.pod()), why: response.error_message })
+}
+
+/// Makes a primary archive its newest WAL again and again. A rewound instance needs this WAL to start, and its pooler
+/// lets it stream only after the start, for which it waits 30 seconds.
+pub async fn archive_continually(primary: &Registered<MultiPooler>) -> Infallible {
+    loop {
+        sleep(SWITCH_INTERVAL).await;
+        if let Err(error) = sql::execute(primary, "select pg_switch_wal()".to_owned(), SWITCH_INTERVAL).await
+        {
+            tracing::debug!(%error, "the primary has not switched to another WAL segment");
+        }
+    }
 }
 
 #[cfg(test)]

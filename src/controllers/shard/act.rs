@@ -10,6 +10,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 use multigres_planner::Reason;
 use multigres_planner::shard::{Action, Activity, Cause, Decision, Departure, Outcome, ShardState};
+use tokio::time::sleep;
 
 use super::backups::{self, BackupReport};
 use super::logins::{self, LoginReport};
@@ -27,8 +28,7 @@ use crate::status::Trouble;
 use crate::topology::{Access, HandoverOrder, Id};
 use crate::{api_error, client};
 
-/// Longest duration of the checkpoint before a handover, and the same while the pod of the primary terminates.
-const CHECKPOINT: Duration = Duration::from_mins(2);
+/// Time for which a handover still waits for its checkpoint once the pod of the primary terminates.
 const HURRIED_CHECKPOINT: Duration = Duration::from_secs(8);
 
 /// The results of a pass, for the status.
@@ -195,13 +195,18 @@ impl Actor<'_> {
         let Self { shard, cx, .. } = *self;
         let global = topology::of_shard(shard, cx).await?;
         let Some(running) = Running::begin(shard, cx, Task::Handover) else { return Ok(()) };
-        let checkpoint = if *cause == Cause::Drained { HURRIED_CHECKPOINT } else { CHECKPOINT };
-        let order =
-            HandoverOrder { from: from.to_owned(), to: to.to_owned(), at: cx.clock.now().0, checkpoint };
+        let order = HandoverOrder { from: from.to_owned(), to: to.to_owned(), at: cx.clock.now().0 };
+        let (objects, pod) = (cx.objects.clone(), ObjectKey::new("Pod", shard.namespace_str(), from));
+        let hurry = async move {
+            while objects.get(&pod).is_some_and(|pod| !pod.deleting) {
+                sleep(Duration::from_secs(1)).await;
+            }
+            sleep(HURRIED_CHECKPOINT).await;
+        };
         let (topology, events) = (cx.topology.clone(), cx.events.clone());
         let (spec, about) = (shard.spec.clone(), shard.object_ref(&()));
         cx.shards.tasks.spawn(async move {
-            let result = topology.hand_over(&global, &spec, &order).await;
+            let result = topology.hand_over(&global, &spec, &order, Box::pin(hurry)).await;
             drop(running);
             if let Err(why) = result {
                 let note = format!("Pod {} could not hand over to {}: {why}", order.from, order.to);
