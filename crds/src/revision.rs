@@ -60,6 +60,8 @@ pub enum Feature {
     Watchdog,
     /// initdb does not wait for the disk.
     QuickInitdb,
+    /// `jdbcUri` selects the simple protocol, with which gateways lose no `BEGIN`.
+    SimpleJdbc,
 }
 
 impl Feature {
@@ -79,7 +81,8 @@ impl Feature {
             | Self::Failback
             | Self::PatientGateways
             | Self::Watchdog
-            | Self::QuickInitdb => REVISION_6,
+            | Self::QuickInitdb
+            | Self::SimpleJdbc => REVISION_6,
         }
     }
 

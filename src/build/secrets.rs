@@ -9,6 +9,7 @@ use kube::ResourceExt;
 use multigres_certs::SecretData;
 use multigres_crds::defaults;
 use multigres_crds::labels::{self, Labels};
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{DatabaseRecord, MultiShard};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -20,6 +21,9 @@ const USERNAME: &str = "postgres";
 const READS: &str = "uri_ro";
 /// Type of the Secrets of roles, by which applications and frameworks find the connection settings.
 const SERVICE_BINDING: &str = "servicebinding.io/postgresql";
+/// With the extended protocol, the JDBC driver sets row limits. After one, Multigres v0.1.0 passes no `BEGIN` of that
+/// session on, so each statement commits at once.
+const SIMPLE_PROTOCOL: &str = "&preferQueryMode=simple";
 
 /// The Secret with a generated password. It is kept as long as the data, which cannot be opened without it.
 pub fn password(shard: &MultiShard, password: &str) -> Manifest {
@@ -47,6 +51,9 @@ pub fn role_connection(
 ) -> Manifest {
     let name = shard.spec.published_as().role_connection(role);
     let mut data = role_data(&shard.spec.database, record, role, password);
+    if shard.spec.pods.has(Feature::SimpleJdbc) {
+        data.entry("jdbcUri").or_default().push_str(SIMPLE_PROTOCOL);
+    }
     data.extend(direct_data(shard, record, role, password).into_iter().flatten());
     let data = data.into_iter().map(|(key, value)| (key.to_owned(), value.into_bytes()));
     let mut secret = object(shard, name, data.collect());
@@ -190,6 +197,18 @@ fn object(shard: &MultiShard, name: String, data: SecretData) -> Secret {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_jdbc_uri_of_a_gateway_selects_the_simple_protocol_from_revision_6_on() {
+        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
+        for (revision, end) in [(5, "&sslmode=prefer"), (6, "&sslmode=prefer&preferQueryMode=simple")] {
+            shard.spec.pods.workload_revision = Some(revision);
+            let secret = role_connection(&shard, &DatabaseRecord::default(), "app", None);
+            let secret: Secret = serde_json::from_value(secret.body).unwrap();
+            assert!(secret.data.unwrap()["jdbcUri"].0.ends_with(end.as_bytes()), "{revision}");
+        }
+    }
 
     #[test]
     fn connection_secrets_contain_valid_connection_strings() {

@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, anyhow, ensure};
 use kube::ResourceExt;
 use testbed::pki::Authority;
 
@@ -17,8 +17,9 @@ use crate::patients::Patients;
 
 const DOCUMENT: &str = include_str!("../../../docs/clients.md");
 
-/// The first column of the document's table, and a command with the URI in `$URI`, or for JDBC in `$JDBC`.
-const CLIENTS: [(&str, &str); 9] = [
+/// The first column of the document's table, and a command with the URI in `$URI`. These run in a pod, because their
+/// version must match that of the server.
+const TOOLS: [(&str, &str); 7] = [
     ("psql", r#"printf '%s\n' '\d journal' 'begin; select 1; commit;' | psql -X -v ON_ERROR_STOP=1 "$URI""#),
     (
         "psql's `\\copy from`",
@@ -29,18 +30,27 @@ const CLIENTS: [(&str, &str); 9] = [
         "pgbench, with each protocol",
         r#"for mode in simple extended prepared; do pgbench -n -t 20 -c 2 -M $mode "$URI"; done"#,
     ),
-    ("psycopg 3", "/usr/bin/python3 tests/e2e/scenarios/clients/client.py"),
-    ("the JDBC driver", "java -cp /usr/share/java/postgresql.jar tests/e2e/scenarios/clients/Client.java"),
     ("`pg_dump`", r#"pg_dump --table=journal "$URI" | grep '^COPY public.journal'"#),
     (
         "`pg_recvlogical`",
         r#"pg_recvlogical -d "$URI" -S changes --create-slot; pg_recvlogical -d "$URI" -S changes --drop-slot"#,
     ),
     (
-        "`CREATE SERVER`",
-        r#"psql -X "$URI" -c 'begin; create foreign data wrapper w; create server s foreign data wrapper w; rollback'"#,
+        "`CREATE FOREIGN DATA WRAPPER`",
+        r#"psql -X "$URI" -c 'begin; create foreign data wrapper w; rollback'"#,
     ),
 ];
+/// The same for drivers, which run on the machine of the test. JDBC has its URI in `$JDBC`.
+const DRIVERS: [(&str, &str); 3] = [
+    ("psycopg 3", "/usr/bin/python3 client.py"),
+    ("the JDBC driver, with its defaults", "java -cp /usr/share/java/postgresql.jar Client.java"),
+    (
+        "the JDBC driver, with `preferQueryMode=simple`",
+        r#"JDBC="$JDBC&preferQueryMode=simple" java -cp /usr/share/java/postgresql.jar Client.java"#,
+    ),
+];
+/// The parameters with which libpq and JDBC find the primary.
+const PRIMARY: [&str; 2] = ["?target_session_attrs=read-write", "?targetServerType=primary"];
 
 /// The direct address leads to the primary wherever that is, and serves the programs that gateways refuse.
 pub async fn clients_reach_postgresql_directly(bench: &mut Bench) -> anyhow::Result<()> {
@@ -65,41 +75,48 @@ pub async fn clients_reach_postgresql_directly(bench: &mut Bench) -> anyhow::Res
     episode.end(cluster).await
 }
 
-/// Runs each client on the machine of the test, and compares the results with the document.
+/// Runs each client in both ways, and compares the results with the document.
 pub async fn the_table_of_clients_is_true(bench: &mut Bench) -> anyhow::Result<()> {
     testbed::install_packages(&["python3-psycopg", "libpostgresql-jdbc-java", "default-jdk-headless"])?;
     let (cluster, node) = bench.cluster().await?;
     let (namespace, database) = (cluster.manifest.namespace, cluster.manifest.database);
     let connection = Connection::made(cluster.client(), &cluster.manifest).await?;
     let password = connection.password.context("no password")?;
-    let gateway =
-        format!("127.0.0.1:{}", node.forward_service(namespace, &connection.service, POSTGRES).await?);
-    let mut instances = Vec::new();
-    for pod in cluster.see().await?.pods {
-        instances
-            .push(format!("127.0.0.1:{}", node.forward_service(namespace, &pod.name_any(), POSTGRES).await?));
-    }
-    let run = |command: &str, hosts: &str, [libpq, jdbc]: [&str; 2]| {
-        let output = Command::new("bash")
-            .args(["-eo", "pipefail", "-c", command])
-            .env("PGPASSWORD", &password)
-            .env("URI", format!("postgresql://postgres@{hosts}/{database}{libpq}"))
-            .env("JDBC", format!("jdbc:postgresql://{hosts}/{database}{jdbc}"))
-            .output()?;
-        if !output.status.success() {
-            cluster.report.command(command, &String::from_utf8_lossy(&output.stderr));
-        }
-        anyhow::Ok(if output.status.success() { "works" } else { "refused" })
-    };
+    let pods: Vec<String> = cluster.see().await?.pods.iter().map(ResourceExt::name_any).collect();
+    let ways = [(vec![connection.service], ["", "?"]), (pods.clone(), PRIMARY)];
     let mut rows = Vec::new();
-    for (client, command) in CLIENTS {
-        let through = run(command, &gateway, ["", ""])?;
-        let direct = run(
-            command,
-            &instances.join(","),
-            ["?target_session_attrs=read-write", "?targetServerType=primary"],
-        )?;
-        rows.push(format!("| {client} | {through} | {direct} |\n"));
+    for (client, command) in TOOLS.into_iter().chain(DRIVERS) {
+        let mut cells = Vec::new();
+        for (services, [libpq, jdbc]) in &ways {
+            let uri = |hosts: &str| format!("postgresql://postgres@{hosts}/{database}{libpq}");
+            let result = if TOOLS.contains(&(client, command)) {
+                let script = format!("export URI=$0 PGPASSWORD=$1; {command}");
+                cluster.exec(&pods[0], &["sh", "-ec", &script, &uri(&services.join(",")), &password]).await
+            } else {
+                let mut hosts = Vec::new();
+                for service in services {
+                    hosts.push(format!(
+                        "127.0.0.1:{}",
+                        node.forward_service(namespace, service, POSTGRES).await?
+                    ));
+                }
+                let hosts = hosts.join(",");
+                let output = Command::new("sh")
+                    .args(["-c", command])
+                    .current_dir("tests/e2e/scenarios/clients")
+                    .env("PGPASSWORD", &password)
+                    .env("URI", uri(&hosts))
+                    .env("JDBC", format!("jdbc:postgresql://{hosts}/{database}{jdbc}"))
+                    .output()?;
+                let errors = String::from_utf8(output.stderr)?;
+                if output.status.success() { Ok(errors) } else { Err(anyhow!(errors)) }
+            };
+            cells.push(if result.is_ok() { "works" } else { "fails" });
+            if let Err(error) = result {
+                cluster.report.command(command, &format!("{error:#}").replace(&password, "…"));
+            }
+        }
+        rows.push(format!("| {client} | {} |\n", cells.join(" | ")));
     }
     ensure!(DOCUMENT.contains(&rows.concat()), "docs/clients.md must have these rows:\n{}", rows.concat());
     let tables = "copied, drivers, pgbench_accounts, pgbench_branches, pgbench_history, pgbench_tellers";

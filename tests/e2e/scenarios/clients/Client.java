@@ -18,8 +18,11 @@ class Client {
             session.createStatement().execute("delete from drivers");
             session.rollback();
             var sum = session.createStatement().executeQuery("select sum(n) from drivers");
-            if (!sum.next() || sum.getInt(1) != 45 || !session.getMetaData().getTables(null, null, "drivers", null).next()) {
-                throw new AssertionError("the table or its rows are missing");
+            if (!sum.next() || sum.getInt(1) != 45) {
+                throw new AssertionError("the sum is " + sum.getString(1));
+            }
+            if (!session.getMetaData().getTables(null, null, "drivers", null).next()) {
+                throw new AssertionError("the table is missing");
             }
         }
     }
