@@ -1,19 +1,22 @@
-//! Handovers that lose the operator or the successor.
+//! Handovers that lose the operator or the successor, or that a drain interrupts.
 
-use anyhow::Context;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
 use futures::future::select_ok;
 use futures::{AsyncBufReadExt, TryStreamExt};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{ListParams, LogParams};
 use kube::{Api, ResourceExt};
-use testbed::Node;
-use tokio::time::timeout;
+use testbed::{Node, Process};
+use tokio::time::{sleep, timeout};
 
-use super::failover::first_processes;
+use super::failover::{another_primary, container, first_processes};
 use super::handover::{next_turn, request};
 use crate::bench::{Bench, OPERATOR_NAMESPACE, operator_is_scaled};
 use crate::cluster::{Cluster, PATIENCE, Seen};
 use crate::episode::Episode;
+use crate::patients::Patients;
 
 /// The lines that the operator logs before the steps of a handover.
 const STEPS: [&str; 4] =
@@ -25,7 +28,7 @@ pub async fn the_operator_is_killed_in_each_step(bench: &mut Bench) -> anyhow::R
     for step in STEPS {
         let episode = Episode::begin(cluster, &format!("the operator killed while {step}")).disrupting_all();
         let (from, to) = next_turn(cluster).await?;
-        let replica = hand_over_until(cluster, node, (&from, &to), step).await?;
+        let replica = until_step(node, step, request(cluster, &from, &to)).await?;
         exits.kill(node, &replica).await?;
         recover(cluster, episode).await?;
         // The kubelet would delay each further restart for longer.
@@ -41,7 +44,7 @@ pub async fn the_successor_is_killed_in_each_step(bench: &mut Bench) -> anyhow::
         let episode = Episode::begin(cluster, &format!("the successor killed while {step}")).disrupting_all();
         let (from, to) = next_turn(cluster).await?;
         let processes = first_processes(cluster, node, &to).await?;
-        hand_over_until(cluster, node, (&from, &to), step).await?;
+        until_step(node, step, request(cluster, &from, &to)).await?;
         for process in processes {
             node.signal("KILL", &process).await?;
         }
@@ -50,12 +53,32 @@ pub async fn the_successor_is_killed_in_each_step(bench: &mut Bench) -> anyhow::
     Ok(())
 }
 
-/// Requests a handover, and returns the replica of the operator as soon as it begins a step.
-async fn hand_over_until(
-    cluster: &Cluster,
+/// The checkpoint of a switchover would take longer than a terminating pod waits.
+pub async fn a_drain_ends_the_wait_for_a_checkpoint(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, node) = bench.cluster().await?;
+    let (from, to) = next_turn(cluster).await?;
+    let postgres = container(&cluster.api::<Pod>().get(&from).await?, "pgctld")?;
+    let episode = Episode::begin(cluster, "the primary's pod deleted during a slow checkpoint");
+    let patients = Patients::start(cluster.journal.gateway()).await?;
+    let pid = node.stop_first(&postgres, "^postgres:.*checkpointer").await?;
+    let drain = async {
+        request(cluster, &from, &to).await?;
+        sleep(Duration::from_secs(5)).await;
+        cluster.show(&["delete", "pod", &from, "--wait=false"]).await.map(drop)
+    };
+    until_step(node, STEPS[0], drain).await?;
+    node.signal("CONT", &Process { pid, parent: 0, name: String::new() }).await?;
+    let successor = another_primary(cluster, &from).await?;
+    ensure!(successor.primary() == Some(&to), "{:?} leads instead of {to}", successor.primary());
+    patients.finish(&cluster.report, "a drain during a checkpoint").await?;
+    episode.end(cluster).await
+}
+
+/// Causes a handover, and returns the replica of the operator as soon as it begins a step.
+async fn until_step(
     node: &Node,
-    (from, to): (&str, &str),
     step: &str,
+    cause: impl Future<Output = anyhow::Result<()>>,
 ) -> anyhow::Result<Pod> {
     let pods: Api<Pod> = Api::namespaced(node.client(), OPERATOR_NAMESPACE);
     let from_now = LogParams { follow: true, tail_lines: Some(0), ..LogParams::default() };
@@ -67,7 +90,7 @@ async fn hand_over_until(
             anyhow::Ok(pod)
         }));
     }
-    request(cluster, from, to).await?;
+    cause.await?;
     Ok(timeout(PATIENCE, select_ok(replicas)).await.context("the step does not begin")??.0)
 }
 

@@ -120,6 +120,7 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(handover::the_primary_moves_without_a_failed_statement, "Switchovers in a row"),
     long!(interruptions::the_operator_is_killed_in_each_step, "Handovers lose the operator"),
     long!(interruptions::the_successor_is_killed_in_each_step, "Handovers lose the successor"),
+    long!(interruptions::a_drain_ends_the_wait_for_a_checkpoint, "A drain meets a slow checkpoint"),
     scenario!(clients::clients_reach_postgresql_directly, "Direct access, and a long statement"),
     long!(clients::the_table_of_clients_is_true, "Drivers and tools connect"),
     long!(
@@ -143,6 +144,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(reads::standbys_serve_reads, "Clients read from standbys"),
     long!(reads::reads_fail_without_standbys, "Clients read without a standby"),
     scenario!(scaling::a_pool_grows_and_shrinks, "A pool grows and shrinks"),
+    long!(scaling::a_primary_is_scaled_away, "A pool loses the instance that leads"),
     scenario!(backups::a_standby_takes_backups, "Backups by request and by schedule"),
     long!(backups::a_backup_survives_a_killed_operator, "The operator is killed in the middle of a backup"),
     scenario!(backups::a_failover_does_not_wait_for_a_backup, "The primary's pod is deleted during a backup"),
@@ -183,6 +185,7 @@ pub const SCENARIOS: &[Scenario] = &[
         proposal::the_proposals_manifest_comes_online,
         "The manifest of the proposal, and a minor update of PostgreSQL"
     ),
+    long!(proposal::postgresql_15_of_an_official_image_runs, "The official image of PostgreSQL 15"),
     long!(proposal::postgresql_17_of_an_official_image_runs, "The official image of PostgreSQL 17"),
     long!(parameters::parameters_reach_every_instance, "Parameters of PostgreSQL change"),
     long!(sizing::automatic_sizing_is_measured, "pgbench with and without automatic sizing"),

@@ -15,8 +15,8 @@ use testbed::{Image, Kubectl, Node};
 use tokio::time::timeout;
 
 use super::rollout::{EXPORTER, exporter, rolled_out};
-use crate::bench::{Bench, delete_namespace};
-use crate::cluster::{Cluster, PATIENCE, create_namespace};
+use crate::bench::{Bench, STAYS, delete_namespace};
+use crate::cluster::{Cluster, PATIENCE, POSTGRES, create_namespace};
 use crate::connection::Connection;
 use crate::episode::Episode;
 
@@ -55,6 +55,13 @@ pub async fn other_namespaces_reach_only_gateways(bench: &mut Bench) -> anyhow::
     enable(cluster, true).await?;
     until_reached(cluster, &kubectl, &all, &open).await.context("with policies")?;
     episode.end(cluster).await?;
+
+    let direct = format!("{STAYS}\n        directAccess: {{enabled: true}}");
+    let instances = cluster.see().await?.pods.into_iter().filter_map(|pod| pod.status?.pod_ip);
+    let with_instances = instances.map(|address| format!("{address}:{POSTGRES}")).chain(open).collect();
+    cluster.change(&[(STAYS, &direct)]).await?;
+    until_reached(cluster, &kubectl, &all, &with_instances).await.context("with direct access")?;
+    cluster.change(&[(&direct, STAYS)]).await?;
 
     // The new pod needs connections to and from etcd, the other instances and their pgBackRest.
     let standby = cluster.see().await?.standby().context("there is a standby")?;

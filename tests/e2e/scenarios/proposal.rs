@@ -56,19 +56,34 @@ pub async fn the_proposals_manifest_comes_online(bench: &mut Bench) -> anyhow::R
     delete_namespace(&bench.node, external::ETCD).await
 }
 
-/// The sample with two cells, but with the official image of PostgreSQL instead of the one that contains pgctld.
+pub async fn postgresql_15_of_an_official_image_runs(bench: &mut Bench) -> anyhow::Result<()> {
+    an_official_image_runs(bench, 15, Image::postgres_15).await
+}
+
 pub async fn postgresql_17_of_an_official_image_runs(bench: &mut Bench) -> anyhow::Result<()> {
+    an_official_image_runs(bench, 17, Image::postgres_17).await
+}
+
+/// The sample with two cells, but with the official image of PostgreSQL instead of the one that contains pgctld.
+async fn an_official_image_runs(
+    bench: &mut Bench,
+    major: u8,
+    image: fn(&str) -> Image,
+) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
-    bench.node.load(vec![Image::postgres_17("17.5")]).await?;
+    bench.node.load(vec![image(&format!("{major}.5"))]).await?;
     let sample = two_cells();
     let combined = "postgres: \"localhost/multigres/pgctld:v0.1.0\"";
     ensure!(sample.text.contains(combined));
-    let own = "postgres: \"postgres:17.5\", pgctld: \"localhost/multigres/pgctld:v0.1.0\"";
-    let manifest = Manifest { text: sample.text.replace(combined, own), ..sample };
+    let own = format!("postgres: \"postgres:{major}.5\", pgctld: \"localhost/multigres/pgctld:v0.1.0\"");
+    let manifest = Manifest { text: sample.text.replace(combined, &own), ..sample };
     let cluster = Cluster::online(&bench.node, &bench.report, manifest).await?;
     let version = version(&cluster).await?;
-    ensure!(version.contains(" 17."), "{version}");
-    Episode::begin(&cluster, "PostgreSQL 17 of an official image").disrupting_none().end(&cluster).await?;
+    ensure!(version.contains(&format!(" {major}.")), "{version}");
+    Episode::begin(&cluster, &format!("PostgreSQL {major} of an official image"))
+        .disrupting_none()
+        .end(&cluster)
+        .await?;
     super::handover::switch_in_turns(&cluster, 3).await?;
     let namespace = cluster.manifest.namespace;
     drop(cluster);

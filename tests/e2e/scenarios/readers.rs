@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use kube::ResourceExt;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::failover::{another_term, kill_instance, primary};
 use super::handover::{NAMESPACE, switch_in_turns, with_pools};
 use crate::bench::{Bench, delete_namespace};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, PATIENCE};
 use crate::connection::Connection;
 use crate::consensus::Consensus;
 use crate::episode::Episode;
@@ -17,6 +17,7 @@ use crate::soak;
 
 /// Name of the pool.
 pub const READERS: &str = "reports";
+const QUERIES: usize = 10;
 
 pub async fn a_reader_follows_each_primary(bench: &mut Bench) -> anyhow::Result<()> {
     let pools = [
@@ -28,6 +29,7 @@ pub async fn a_reader_follows_each_primary(bench: &mut Bench) -> anyhow::Result<
     let cluster = Cluster::online(&bench.node, &bench.report, with_pools("AT_LEAST_2", &pools)).await?;
     switch_in_turns(&cluster, 1).await?;
     only_the_reader_reads(&cluster).await?;
+    a_lagging_reader_is_dropped(&cluster).await?;
     let episode = Episode::begin(&cluster, "failovers beside a reader").disrupting_all();
     for _ in 0..soak::repeats() {
         let (former, before) = (primary(&cluster).await?, Consensus::ask(&cluster).await?);
@@ -61,10 +63,31 @@ async fn only_the_reader_reads(cluster: &Cluster) -> anyhow::Result<()> {
     let reader = follows_without_a_vote(cluster).await?;
     // Gateways learn the lag of an instance every five seconds.
     sleep(Duration::from_secs(6)).await;
-    let uri = Connection::made(cluster.client(), &cluster.manifest).await?.reads.context("no uri_ro")?;
-    let ask = r#"for _ in $(seq 10); do psql -XAt "$0" -c "select pg_postmaster_start_time()"; done"#;
-    let answers = cluster.exec(&reader, &["sh", "-c", ask, &uri]).await?;
-    let own = cluster.local_sql(&reader, "select pg_postmaster_start_time()").await?;
-    ensure!(answers.lines().filter(|started| own.contains(started)).count() == 10, "{answers} and {own}");
+    let answers = answers_of(cluster, &reader).await?;
+    ensure!(answers == QUERIES, "the reader answered {answers} of {QUERIES} queries");
     Ok(())
+}
+
+/// Standbys take over while the reader replays nothing.
+async fn a_lagging_reader_is_dropped(cluster: &Cluster) -> anyhow::Result<()> {
+    let reader = follows_without_a_vote(cluster).await?;
+    cluster.local_sql(&reader, "select pg_wal_replay_pause()").await?;
+    let dropped = async {
+        while answers_of(cluster, &reader).await? > 0 {
+            sleep(Duration::from_secs(2)).await;
+        }
+        anyhow::Ok(())
+    };
+    timeout(PATIENCE, dropped).await.context("the reader still gets queries")??;
+    cluster.local_sql(&reader, "select pg_wal_replay_resume()").await.map(drop)
+}
+
+/// Sends queries to the port for reads, each in a new session, and counts those that a pod answers. None may fail.
+async fn answers_of(cluster: &Cluster, pod: &str) -> anyhow::Result<usize> {
+    const STARTED: &str = "select pg_postmaster_start_time()";
+    let uri = Connection::made(cluster.client(), &cluster.manifest).await?.reads.context("no uri_ro")?;
+    let ask = format!(r#"for _ in $(seq {QUERIES}); do psql -XAt "$0" -c "{STARTED}"; done"#);
+    let answers = cluster.exec(pod, &["sh", "-ec", &ask, &uri]).await?;
+    let own = cluster.local_sql(pod, STARTED).await?;
+    Ok(answers.lines().filter(|started| own.contains(started)).count())
 }

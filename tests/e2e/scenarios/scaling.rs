@@ -8,10 +8,12 @@ use kube::ResourceExt;
 use kube::api::ListParams;
 use multigres_crds::labels;
 
+use super::handover::request;
 use crate::bench::Bench;
 use crate::cluster::{Cluster, PATIENCE};
 use crate::consensus;
 use crate::episode::Episode;
+use crate::patients::Patients;
 
 /// A new instance joins automatically. After its removal, no component remembers it, and the other instances are
 /// not disrupted.
@@ -40,6 +42,27 @@ pub async fn a_pool_grows_and_shrinks(bench: &mut Bench) -> anyhow::Result<()> {
     tokio::time::timeout(PATIENCE, until_deregistered(cluster))
         .await
         .context("the pooler is still in the topology")?
+}
+
+/// The primary hands over before its instance is removed.
+pub async fn a_primary_is_scaled_away(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, _) = bench.cluster().await?;
+    let (one, two) = ("replica: {replicas: 1}", "replica: {replicas: 2}");
+    let before = cluster.settled().await?;
+    cluster.change(&[(one, two)]).await?;
+    cluster.until("four instances are wanted", |seen| seen.database().desired_instances == 4).await?;
+    let seen = cluster.settled().await?;
+    let added = seen.pods.iter().map(ResourceExt::name_any).find(|pod| before.pod(pod).is_none());
+    let (from, added) = (seen.primary().context("nobody leads")?, added.context("no pod was added")?);
+    request(cluster, from, &added).await?;
+    cluster.until("the new instance leads", |seen| seen.primary() == Some(&added)).await?;
+
+    let episode = Episode::begin(cluster, "the primary removed from its pool");
+    let patients = Patients::start(cluster.journal.gateway()).await?;
+    cluster.change(&[(two, one)]).await?;
+    cluster.until("its pod is gone", |seen| seen.pod(&added).is_none()).await?;
+    patients.finish(&cluster.report, "the removal of the primary").await?;
+    episode.end(cluster).await
 }
 
 /// Waits until only the remaining poolers are registered.

@@ -91,7 +91,9 @@ pub async fn a_stranded_standby_follows_again(bench: &mut Bench) -> anyhow::Resu
     };
     timeout(PATIENCE, freed).await.context("the operator does not free it")??;
     episode.end(cluster).await?;
-    cluster.copied_to(&standby).await
+    cluster.copied_to(&standby).await?;
+    // The standby keeps its promise, so a handover needs a later term.
+    super::handover::switch_in_turns(cluster, 1).await
 }
 
 /// All standbys are recruited for an election that never ends. No standby then acknowledges writes, and the
