@@ -35,7 +35,8 @@ pub async fn rewind(pooler: &Registered<MultiPooler>, primary: &MultiPooler) -> 
 pub async fn archive_continually(primary: &Registered<MultiPooler>) -> Infallible {
     loop {
         sleep(SWITCH_INTERVAL).await;
-        if let Err(error) = sql::execute(primary, "select pg_switch_wal()".to_owned(), SWITCH_INTERVAL).await
+        if let Err(error) =
+            sql::execute(primary, "select pg_catalog.pg_switch_wal()".to_owned(), SWITCH_INTERVAL).await
         {
             tracing::debug!(%error, "the primary has not switched to another WAL segment");
         }
