@@ -203,6 +203,8 @@ pub fn two_cells() -> Manifest {
     let claim = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}";
     let limited =
         "{accessModes: [ReadWriteOnce], storageClassName: limited, resources: {requests: {storage: 1000Mi}}}";
+    // An earlier build does not know the field.
+    let stays = if crate::earlier_build().is_some() { "" } else { STAYS };
     Manifest {
         file: "two-cells.yaml",
         namespace: "multigres",
@@ -210,7 +212,7 @@ pub fn two_cells() -> Manifest {
         database: "users_db",
         text: text
             .replace(claim, limited)
-            .replace("        pools:\n", &format!("        {STAYS}\n        pools:\n")),
+            .replace("        pools:\n", &format!("        {stays}\n        pools:\n")),
         password: None,
     }
 }
