@@ -159,7 +159,8 @@ unread() {
             read -r timeline at _
             read -r newest <"$STATE/newest"
             last=$(printf '%08X%08X%08X' "$timeline" "0x${at%/*}" "$((0x${at#*/} >> 24))")
-            [ "${last%????????????????}" != "${newest%????????????????}" ] || expr "$newest" \<= "$last" >/dev/null ||
+            # Names begin with the timeline. PostgreSQL finds no timeline after one whose history file is missing.
+            expr "$newest" \<= "$last" >/dev/null ||
                 echo "WAL is missing from $at on, although there is a later segment, $newest"
         )
     fi

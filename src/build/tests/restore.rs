@@ -11,7 +11,7 @@ const SCRIPT: &str = include_str!("../restore.sh");
 /// changes it.
 const PGBACKREST: &str = r#"case $* in
 *json*) cat json ;;
-info) cat info ;;
+info | '--log-level-console=off info') cat info ;;
 verify) cat verify ;;
 *' restore') [ ! -f restore ] || { cat restore; exit 75; } ;;
 *' backup') echo "$*" >>asked; touch made ;;
@@ -34,6 +34,7 @@ esac"#;
 
 /// Replaces `pg_ctl`. If there is a prepared log, the server writes it and exits.
 const PG_CTL: &str = r#"echo "$*" >>controlled
+touch data/restore/postgresql.log
 [ ! -f crashed ] || { cp crashed data/restore/postgresql.log; exit 1; }"#;
 
 /// Result of running a container.
@@ -132,6 +133,30 @@ fn the_restore_overrides_parameters_that_would_interfere() {
     }
     // The prefix of Multigres starts with a space, which would hide the errors of the server.
     assert!(ended.controlled.contains("log_line_prefix=%m"), "{}", ended.controlled);
+}
+
+#[test]
+fn a_restore_fails_if_it_ends_before_the_newest_segment_of_any_timeline() {
+    for (newest, is_complete) in [
+        ("000000020000000100000004", true),
+        ("000000020000000100000005", true),
+        ("000000010000000100000009", true),
+        ("000000020000000100000006", false),
+        ("000000040000000100000005", false),
+        ("00000004000000010000000A", false),
+    ] {
+        let info = format!("    wal archive min/max (17): 000000010000000000000001/{newest}\n");
+        let history = ("data/pg_data/pg_wal/00000003.history", "1\t0/4000000\twhy\n\n2\t1/50000A0\twhy\n");
+        let files = [
+            ("info", info.as_str()),
+            history,
+            ("data/pg_data/PG_VERSION", "17"),
+            ("data/restore/check.done", ""),
+        ];
+        let ended = run(&["drill", "--type=default"], &files);
+        assert_eq!(ended.code, Some(i32::from(!is_complete)), "{newest}: {}", ended.last_words);
+        assert_eq!(ended.last_words.contains("WAL is missing from 1/50000A0 on"), !is_complete, "{newest}");
+    }
 }
 
 #[test]
