@@ -196,7 +196,7 @@ async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> (Vec<Observ
     (join_all(registered.into_iter().map(ask)).await, unseen)
 }
 
-/// Asks a pooler for its status, and why it cannot log in to PostgreSQL, if this is the case.
+/// Asks a pooler for its status. If it does not answer, or cannot log in to PostgreSQL, looks for the reason.
 async fn ask(pooler: Registered<MultiPooler>) -> ObservedPooler {
     let answer = poolers::status(&pooler).await;
     if let Err(error) = &answer {
@@ -205,7 +205,9 @@ async fn ask(pooler: Registered<MultiPooler>) -> ObservedPooler {
     let kept_out = |answer: &StatusResponse| answer.status.as_ref().is_some_and(Status::is_kept_out);
     let failure =
         if answer.as_ref().is_ok_and(kept_out) { poolers::login_failure(&pooler).await } else { None };
-    ObservedPooler::new(pooler, answer.ok()).with_login_failure(failure)
+    let is_locked_up =
+        answer.as_ref().is_err_and(Error::may_be_at_work) && poolers::is_locked_up(&pooler).await;
+    ObservedPooler::new(pooler, answer.ok()).with_login_failure(failure).with_lockup(is_locked_up)
 }
 
 async fn remove_from_cohort(global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {

@@ -21,7 +21,7 @@ const UPDATE_CONSENSUS_RULE: [&str; 2] = [
 ];
 
 /// Only v0.1.0 has this method.
-const SET_TERM_PRIMARY: &str = "/consensus.MultiPoolerConsensus/SetTermPrimary";
+pub(super) const SET_TERM_PRIMARY: &str = "/consensus.MultiPoolerConsensus/SetTermPrimary";
 
 /// The primary of a shard, and its consensus rule.
 #[derive(Clone, Copy, Debug)]

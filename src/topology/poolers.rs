@@ -1,13 +1,16 @@
 //! Poolers: their registrations, and the status that they report.
 
+use std::time::Duration;
+
 use multigres_crds::names;
 use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::succession::{Position, lsn};
 
 use super::Error;
+use super::cohort::SET_TERM_PRIMARY;
 use super::proto::multigres::{
     ConsensusStatus, GetAuthCredentialsRequest, GetAuthCredentialsResponse, MultiPooler, PostgresAction,
-    PostgresStatus, Status, StatusRequest, StatusResponse,
+    PostgresStatus, SetTermPrimaryRequest, SetTermPrimaryResponse, Status, StatusRequest, StatusResponse,
 };
 use super::registered::Registered;
 
@@ -26,6 +29,11 @@ const MESSAGES: [(&str, LoginFailure); 2] = [
     ("No space left on device", LoginFailure::FullVolume),
 ];
 
+/// A method that no pooler has.
+const UNKNOWN: &str = "/consensus.MultiPoolerConsensus/Unknown";
+/// Time in which a pooler refuses a call that needs no work.
+const REFUSAL: Duration = Duration::from_secs(1);
+
 /// A known reason for which PostgreSQL opens no session for its pooler.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LoginFailure {
@@ -38,6 +46,18 @@ pub enum LoginFailure {
 /// Asks a pooler for its status.
 pub async fn status(pooler: &Registered<MultiPooler>) -> Result<StatusResponse, Error> {
     pooler.peer()?.call_any(&STATUS, StatusRequest {}).await
+}
+
+/// True if a pooler refuses an unknown method, but does not get as far as refusing an empty request. In between, it
+/// only takes its main lock. So a slow PostgreSQL or a lost node does not look like this.
+pub async fn is_locked_up(pooler: &Registered<MultiPooler>) -> bool {
+    let refusal = async |method| {
+        let SetTermPrimaryResponse {} =
+            pooler.peer()?.call(method, SetTermPrimaryRequest::default(), REFUSAL).await?;
+        Ok::<_, Error>(())
+    };
+    refusal(UNKNOWN).await.is_err_and(|error| error.is_unimplemented())
+        && refusal(SET_TERM_PRIMARY).await.is_err_and(|error| error.may_be_at_work())
 }
 
 /// Determines why a pooler cannot log in to its PostgreSQL. None if it can, or if the reason is another one. The
@@ -119,6 +139,21 @@ mod tests {
 
     use super::super::testing::{refusal, serve};
     use super::*;
+
+    #[tokio::test]
+    async fn only_a_pooler_that_waits_for_its_lock_is_locked_up() {
+        let hangs = || post(std::future::pending::<()>);
+        let alive = || Router::new().fallback(async || refusal(Code::Unimplemented, ""));
+        let refuses = post(async || refusal(Code::InvalidArgument, "leader is required"));
+        for (what, pooler, expected) in [
+            ("deadlocked", alive().route(SET_TERM_PRIMARY, hangs()), true),
+            ("working", alive().route(SET_TERM_PRIMARY, refuses), false),
+            ("of a later version", alive(), false),
+            ("cut off", Router::new().fallback(hangs()), false),
+        ] {
+            assert_eq!(is_locked_up(&serve(pooler).await).await, expected, "{what}");
+        }
+    }
 
     /// The response of v0.1.0.
     #[tokio::test]

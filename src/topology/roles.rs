@@ -36,6 +36,7 @@ pub struct ObservedPooler {
     record: Registered<MultiPooler>,
     answer: Option<StatusResponse>,
     login_failure: Option<LoginFailure>,
+    is_locked_up: bool,
 }
 
 impl ObservedPooler {
@@ -44,12 +45,17 @@ impl ObservedPooler {
     pub fn new(record: Registered<MultiPooler>, answer: Option<StatusResponse>) -> Self {
         let sender = |answer: &StatusResponse| answer.consensus_status.as_ref()?.id.clone();
         let answer = answer.filter(|answer| sender(answer) == record.id);
-        Self { record, answer, login_failure: None }
+        Self { record, answer, login_failure: None, is_locked_up: false }
     }
 
     /// Sets the reason for which PostgreSQL opens no session.
     pub fn with_login_failure(self, login_failure: Option<LoginFailure>) -> Self {
         Self { login_failure, ..self }
+    }
+
+    /// Notes if it gave no answer because it waits for its own lock.
+    pub fn with_lockup(self, is_locked_up: bool) -> Self {
+        Self { is_locked_up, ..self }
     }
 
     /// The registration.
@@ -291,6 +297,7 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
             in_cohort: cohort.contains(&id),
             locked_out: observed.login_failure == Some(LoginFailure::WrongPassword),
             hidden_fault: observed.hidden_fault(),
+            is_locked_up: observed.is_locked_up,
             stopped: observed.status().is_some_and(Status::is_stopped),
             has_taken_part: observed.is_member() && observed.term() <= leader_term,
             abandoned: role == Role::Standby && leader_term.is_some_and(|term| observed.is_abandoned(term)),

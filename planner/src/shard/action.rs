@@ -79,6 +79,8 @@ pub enum Cause {
     Silent,
     /// Its PostgreSQL does not run, and the shard has no primary.
     Stopped,
+    /// Its pooler is deadlocked.
+    Deadlocked,
     /// It is outdated.
     Outdated(Outdated),
     /// It is outdated, and serves nothing.
@@ -170,7 +172,7 @@ impl Cause {
 
     /// True if a lost instance gets a new pod.
     pub fn restarts(&self) -> bool {
-        matches!(self, Self::Silent | Self::Stopped)
+        matches!(self, Self::Silent | Self::Stopped | Self::Deadlocked)
     }
 }
 
@@ -190,6 +192,7 @@ impl fmt::Display for Cause {
                 "its PostgreSQL has accepted no connections for a minute, while all other instances do"
             }
             Self::Stopped => "its PostgreSQL has not run for a minute, and without it no primary is elected",
+            Self::Deadlocked => "its pooler is deadlocked, and does nothing until it is restarted",
             Self::Outdated(Outdated::Template) => "its template has changed",
             Self::Outdated(Outdated::Image(container)) => {
                 return write!(f, "the image of its container {container} was changed by somebody else");

@@ -55,6 +55,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
     decision.switchover = answer;
     // The roles are changing, so nothing can be concluded from them.
     if shard.handovers.is_under_way {
+        decision.action = repair::of_deadlocked(shard, memory);
         decision.rollout_wait = shard.has_work().then_some(Wait::Handover);
         decision.backup_wait = backup::propose(shard, decision.activity).map(|_| BackupWait::Step);
         return decision;
@@ -66,7 +67,9 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
     // The order of precedence. Writes come first, then copies, then what people have asked for. A rollout comes before
     // a backup, but lets one start in each pass in which it has no step, once that has waited for long.
     decision.action = memory.choose([
+        repair::of_deadlocked(shard, memory),
         recover::propose(shard, memory),
+        handover::of_refusing(shard, memory),
         handover::of_terminating(shard, memory),
         cohort::propose(shard, memory),
         readers::propose(shard, memory),

@@ -8,11 +8,14 @@ use multigres_crds::v1alpha1::Switchover;
 
 use super::{Action, Activity, Cause, Pod, Purpose, ShardMemory, ShardState, Wait, may_go};
 use crate::Moment;
+use crate::roles::HiddenFault;
 
 /// Number of attempts after which a handover counts as impossible.
 const ATTEMPTS: u32 = 3;
 /// Time between two attempts.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+/// Time after which a primary that refuses queries hands over. A promotion that still runs ends first.
+const RESIGN_AFTER: Duration = Duration::from_secs(10);
 /// Time after which failed attempts are forgotten.
 const FORGOTTEN: Duration = Duration::from_mins(10);
 /// Time for which a request is valid. So one that stays in a manifest does not affect a later primary.
@@ -104,6 +107,15 @@ pub(super) fn of_terminating(shard: &ShardState, memory: &ShardMemory) -> Option
     attempt(shard, memory, None, Cause::Drained)?.ok()
 }
 
+/// Proposes a handover if only the pooler of the primary refuses queries, as after a handover whose operator died.
+pub(super) fn of_refusing(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
+    let fault = HiddenFault::UnfinishedPromotion;
+    memory.faults.duration_of(fault, shard).filter(|lasted| *lasted >= RESIGN_AFTER)?;
+    let from = primary(shard).filter(|pod| !pod.terminating)?;
+    may_go(shard, &from.name, Purpose::Resign).ok()?;
+    attempt(shard, memory, None, Cause::Fault(fault))?.ok()
+}
+
 /// Turns the eviction of a primary into a handover, if one is possible. The pod is then evicted as a standby.
 pub(super) fn instead_of(shard: &ShardState, memory: &ShardMemory, step: Action) -> Result<Action, Wait> {
     match step {
@@ -169,7 +181,7 @@ pub(super) fn to_preferred(shard: &ShardState, memory: &ShardMemory) -> Option<A
 }
 
 /// The next attempt at a handover, or the reason why it waits. None if a handover is impossible.
-pub(super) fn attempt(
+fn attempt(
     shard: &ShardState,
     ShardMemory { tenure, .. }: &ShardMemory,
     to: Option<&str>,

@@ -13,7 +13,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Action, Cause, Outcome, Purpose, ShardMemory, ShardState, handover, may_go};
+use super::{Action, Cause, Outcome, Purpose, ShardMemory, ShardState, may_go};
 use crate::Moment;
 use crate::roles::{HiddenFault, Role};
 
@@ -25,8 +25,6 @@ const REPLACE_AFTER: Duration = Duration::from_mins(1);
 const FULL_AFTER: Duration = Duration::from_secs(30);
 /// Time after which a promotion does not end any more. A pooler waits 30 seconds for PostgreSQL.
 const PROMOTION_TIMEOUT: Duration = Duration::from_mins(1);
-/// Time after which a primary that refuses queries hands over. A promotion that still runs ends first.
-const HAND_OVER_AFTER: Duration = Duration::from_secs(10);
 /// Time after which a fault that is no longer observed counts as over. Orchestrators rewind a stranded standby again
 /// and again, and it then follows for some seconds each time.
 const RECOVERED: Duration = Duration::from_secs(20);
@@ -92,29 +90,21 @@ impl Faults {
         }
     }
 
+    /// Time for which the primary has had a hidden fault. None if it does not have it now: another instance may be the
+    /// primary by now.
+    pub(super) fn duration_of(&self, fault: HiddenFault, shard: &ShardState) -> Option<Duration> {
+        let (_, period) = self.hidden.filter(|(known, _)| *known == fault)?;
+        (shard.roles.hidden_fault() == Some(fault)).then(|| shard.now.since(period.first))
+    }
+
     /// True if a standby has been stranded for so long that its failover was abandoned.
     pub(super) fn is_abandoned(&self, pod: &str, now: Moment) -> bool {
         self.stranded.get(pod).is_some_and(|period| now.since(period.first) >= ABANDONED_AFTER)
     }
 }
 
-/// Proposes to replace the primary.
-pub(super) fn propose(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
-    depose(shard, memory).or_else(|| hand_over(shard, memory))
-}
-
-/// Proposes a handover if only the pooler of the primary refuses queries, as after a handover whose operator died.
-fn hand_over(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
-    let refuses = HiddenFault::UnfinishedPromotion;
-    let (fault, period) = memory.faults.hidden.filter(|_| shard.roles.hidden_fault() == Some(refuses))?;
-    let primary = shard.living(shard.roles.primary.as_ref()?)?;
-    may_go(shard, &primary.name, Purpose::Resign).ok()?;
-    let attempt = handover::attempt(shard, memory, None, Cause::Fault(fault))?.ok();
-    attempt.filter(|_| shard.now.since(period.first) >= HAND_OVER_AFTER)
-}
-
 /// Proposes to end the pod of the primary.
-fn depose(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
+pub(super) fn propose(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
     let primary = shard.living(shard.roles.primary.as_ref()?)?;
     let works = shard.roles.is_led() && shard.has_copies_without("");
     if works || shard.now < memory.faults.next_eviction {
@@ -125,7 +115,7 @@ fn depose(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
     Some(Action::end(primary, cause))
 }
 
-fn cause(ShardState { roles, now, .. }: &ShardState, faults: &Faults) -> Option<Cause> {
+fn cause(shard @ ShardState { roles, now, .. }: &ShardState, faults: &Faults) -> Option<Cause> {
     let standbys =
         roles.members.iter().filter(|(_, member)| member.in_cohort && member.role != Some(Role::Primary));
     let all_stranded = standbys.clone().any(|(_, member)| member.abandoned)
@@ -133,8 +123,7 @@ fn cause(ShardState { roles, now, .. }: &ShardState, faults: &Faults) -> Option<
     if all_stranded && faults.silent.is_some_and(|period| now.since(period.first) >= REPLACE_AFTER) {
         return Some(Cause::Abandoned);
     }
-    // Another instance may be the primary by now, which does not have the fault.
-    let (fault, period) = faults.hidden.filter(|(fault, _)| roles.hidden_fault() == Some(*fault))?;
+    let fault = roles.hidden_fault()?;
     let mut streaming = standbys.map(|(_, member)| member.streaming);
     let any_streams = streaming.clone().any(|streams| streams);
     let (can_elect, replace_after) = match fault {
@@ -142,5 +131,5 @@ fn cause(ShardState { roles, now, .. }: &ShardState, faults: &Faults) -> Option<
         HiddenFault::FullVolume => (any_streams && streaming.all(|streams| streams), FULL_AFTER),
         HiddenFault::UnfinishedPromotion => (any_streams, PROMOTION_TIMEOUT),
     };
-    (can_elect && now.since(period.first) >= replace_after).then_some(Cause::Fault(fault))
+    (can_elect && faults.duration_of(fault, shard)? >= replace_after).then_some(Cause::Fault(fault))
 }

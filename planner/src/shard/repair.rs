@@ -3,7 +3,8 @@
 //! - **Restart**: if PostgreSQL accepts no connections, the pod is restarted first. Its pooler may wait for a
 //!   PostgreSQL that was killed while it hung, and never start another one (Multigres v0.1.0). If there is no
 //!   primary, each instance whose PostgreSQL does not run is restarted: its pooler waits for a rewind to a primary,
-//!   and the other instances are too few to elect one.
+//!   and the other instances are too few to elect one. A pooler that stops PostgreSQL for a rewind can deadlock
+//!   with its own monitor, while its probes pass. It is restarted too.
 //! - **Rewind**: an instance with WAL that its primary does not have cannot follow, and Multigres v0.1.0 does not
 //!   notice this once PostgreSQL runs as a standby. A rewind discards that WAL.
 //! - **Recreate**: if a rewind does not help and the user allows it, the volume is deleted, and a new one is
@@ -26,6 +27,8 @@ const LOST_AFTER: Duration = Duration::from_mins(1);
 /// Longest time for which an instance that replays WAL from the archive does not count as lost. One that takes
 /// longer probably cannot reach its primary.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_hours(6);
+/// Time after which a pooler that is locked up counts as deadlocked. It holds the lock while it closes its connections.
+const DEADLOCKED_AFTER: Duration = Duration::from_secs(20);
 /// Time after which an instance is restarted again.
 const RESTART_AGAIN: Duration = Duration::from_mins(10);
 /// Time after which a rewind is tried again.
@@ -76,6 +79,8 @@ struct Absence {
     since: Moment,
     /// The last known position up to which it has replayed WAL.
     replayed: String,
+    /// Moment since which its pooler has been locked up.
+    locked_up: Option<Moment>,
     /// End of the last rewind.
     rewound: Option<Moment>,
     /// True if the pooler rewinds its instance itself.
@@ -157,7 +162,9 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
     }
     for (pod, member) in not_following(shard) {
         let new = || Absence { begun: now, since: now, ..Absence::default() };
-        losses.absences.entry(pod.uid.clone()).or_insert_with(new).note_progress(&member.replayed, now);
+        let absence = losses.absences.entry(pod.uid.clone()).or_insert_with(new);
+        absence.note_progress(&member.replayed, now);
+        absence.locked_up = member.is_locked_up.then(|| absence.locked_up.unwrap_or(now));
     }
     losses.restarted.retain(|_, at| now.since(*at) < RESTART_AGAIN);
     let is_beyond_rewind = |(pod, absence): &(&Pod, &Absence)| {
@@ -174,6 +181,16 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
         }
         None => known.filter(|known| known.is_only_doubted(shard)),
     };
+}
+
+/// Proposes to restart a deadlocked pooler. A handover or a rewind may be waiting for it.
+pub(super) fn of_deadlocked(shard: &ShardState, ShardMemory { losses, .. }: &ShardMemory) -> Option<Action> {
+    let is_due = |pod: &&Pod| {
+        let locked_up = losses.absences.get(&pod.uid).and_then(|absence| absence.locked_up);
+        locked_up.is_some_and(|since| shard.now.since(since) >= DEADLOCKED_AFTER)
+            && may_go(shard, &pod.name, Purpose::Revive).is_ok()
+    };
+    not_following(shard).map(|(pod, _)| pod).find(is_due).map(|pod| Action::end(pod, Cause::Deadlocked))
 }
 
 /// Proposes a remedy, if an instance needs one.

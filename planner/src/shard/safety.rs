@@ -19,7 +19,7 @@ pub enum Purpose {
     Depose,
     /// A stranded standby leaves the cohort.
     Free,
-    /// An instance whose PostgreSQL does not run gets a new pod, so that a primary can be elected.
+    /// An instance that can take part in no election gets a new pod. This needs no primary.
     Revive,
     /// A lost instance discards WAL. Repairs do not wait for a backup, because a lost instance has no part in it.
     Rewind,
@@ -139,7 +139,13 @@ impl Guard {
         };
         let is_gone = |pod: &str| shard.living(pod).is_none();
         match self {
-            Self::NoRewind => shard.rewinding.clone().map(Wait::Rewind),
+            Self::NoRewind => {
+                // A pooler locks up before it touches the data, and the call to it would not end.
+                let is_stuck = |pod: &String| {
+                    pod == leaving && roles.members.get(pod).is_some_and(|member| member.is_locked_up)
+                };
+                shard.rewinding.clone().filter(|pod| !is_stuck(pod)).map(Wait::Rewind)
+            }
             Self::NoBackup => shard.backups.source(shard.time).map(|pod| Wait::Backup(pod.to_owned())),
             Self::NoGrowth => shard.growth.clone().map(Wait::Growth),
             Self::HasPassword => (shard.password == Password::Missing).then_some(Wait::Password),

@@ -51,6 +51,25 @@ fn a_lost_instance_is_rewound_if_all_others_work() {
 }
 
 #[test]
+fn a_deadlocked_pooler_is_restarted_although_a_task_waits_for_it() {
+    let cases: [(&str, Change, &str); 5] = [
+        ("nothing waits", |_| {}, "20: restart a-0"),
+        ("a handover waits", |shard| shard.handovers.is_under_way = true, "20: restart a-0"),
+        ("its rewind waits", |shard| shard.rewinding = Some("a-0".to_owned()), "20: restart a-0"),
+        ("nobody serves", ShardState::unlead, "20: restart a-0"),
+        ("another one is rewound", |shard| shard.rewinding = Some("b-0".to_owned()), ""),
+    ];
+    for (what, change, expected) in cases {
+        let mut passes = lost(|shard| {
+            *shard.member("a-0") = PoolerState { is_locked_up: true, ..PoolerState::default() };
+            shard.roles.unseen.push("pooler a-0".to_owned());
+            change(shard);
+        });
+        assert_eq!(passes.during(0..21), expected, "{what}");
+    }
+}
+
+#[test]
 fn a_pooler_that_rewinds_its_instance_itself_is_not_asked_again() {
     let mut passes = recreatable(|_| {});
     assert_eq!(passes.during(0..61), "60: rewind a-0");

@@ -130,6 +130,8 @@ struct Instance {
     since: u64,
     /// True if its pooler does not start PostgreSQL again.
     hangs: bool,
+    /// True if that pooler does not answer either, because it is deadlocked.
+    is_locked_up: bool,
     exporter: bool,
     /// True if it streams from the primary, if there is one.
     follows: bool,

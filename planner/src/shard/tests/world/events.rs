@@ -51,6 +51,8 @@ pub enum Event {
     Crash(usize),
     /// PostgreSQL of a pod ends, and its pooler does not start it again.
     Hang(usize),
+    /// The pooler of a pod deadlocks.
+    Deadlock(usize),
     /// The node of a pod goes down.
     LoseNode(usize),
     FailExporter(usize),
@@ -99,6 +101,7 @@ fn event() -> impl Strategy<Value = Event> {
     let instances = prop_oneof![
         2 => pod().prop_map(Event::Crash),
         2 => pod().prop_map(Event::Hang),
+        1 => pod().prop_map(Event::Deadlock),
         1 => pod().prop_map(Event::LoseNode),
         1 => pod().prop_map(Event::FailExporter),
         2 => (pod(), select(&[Blur::CutOff, Blur::Misreported, Blur::Unreachable])).prop_map(|(pod, blur)| Event::Blur(pod, blur)),
@@ -165,6 +168,7 @@ impl World {
             Event::Delete(pod) => self.hurt(pod, |pod| pod.terminating = true),
             Event::Crash(pod) => self.hurt(pod, |pod| pod.alive = false),
             Event::Hang(pod) => self.hurt(pod, |pod| pod.hangs = true),
+            Event::Deadlock(pod) => self.hurt(pod, |pod| (pod.hangs, pod.is_locked_up) = (true, true)),
             Event::LoseNode(pod) => {
                 self.hurt(pod, |pod| (pod.alive, pod.terminating, pod.stuck) = (false, true, true));
             }

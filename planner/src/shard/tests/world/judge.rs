@@ -80,7 +80,8 @@ impl World {
     /// A repair touches nothing that works, and is the only thing that happens to the shard.
     fn judge_repair(&self, slot: Slot, check: &dyn Fn(bool, &str)) {
         check(!self.works(slot), "a working instance is repaired");
-        check(self.rewind.is_none(), "two repairs run at once");
+        let is_stuck = |(rewound, _)| rewound == slot && self.pods[&slot].is_locked_up;
+        check(self.rewind.is_none_or(is_stuck), "two repairs run at once");
         check(!self.is_growing, "a repair runs while volumes grow");
         check(!self.is_foreign, "a repair depends on foreign backups");
         check(self.wanted().all(|other| self.is_present(other)), "a repair disrupts a second instance");

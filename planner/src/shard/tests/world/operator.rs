@@ -93,10 +93,14 @@ impl World {
     }
 
     /// The pod in a slot, if the operator reaches its pooler.
-    pub fn answering(&self, slot: Slot) -> Option<&Instance> {
+    fn reached(&self, slot: Slot) -> Option<&Instance> {
         self.pods
             .get(&slot)
             .filter(|pod| pod.alive && pod.blur != Some(Blur::Unreachable) && !self.is_topology_down)
+    }
+
+    pub fn answering(&self, slot: Slot) -> Option<&Instance> {
+        self.reached(slot).filter(|pod| !pod.is_locked_up)
     }
 
     /// The roles as the poolers report them.
@@ -109,6 +113,7 @@ impl World {
         for &slot in &self.registered {
             let mut member = PoolerState {
                 in_cohort: primary.is_some() && self.cohort.contains(&slot),
+                is_locked_up: self.reached(slot).is_some_and(|pod| pod.is_locked_up),
                 ..Default::default()
             };
             if let Some(pod) = self.answering(slot).filter(|pod| !pod.terminating) {

@@ -23,7 +23,9 @@ impl World {
         if self.backup.take_if(|(_, end)| *end <= self.now).is_some() && self.awaits_backup {
             self.request = None;
         }
-        if let Some((slot, _)) = self.rewind.take_if(|(_, end)| *end <= self.now) {
+        if let Some((slot, _)) =
+            self.rewind.take_if(|(slot, end)| *end <= self.now && !self.pods[slot].is_locked_up)
+        {
             self.volumes.get_mut(&slot).unwrap().damage.take_if(|damage| *damage == Damage::Diverged);
             self.memory.note_rewind(&self.pods[&slot].uid, true, Moment(Duration::from_secs(self.now)));
         }
@@ -56,7 +58,7 @@ impl World {
             pod.terminating = true;
         } else if !pod.alive {
             if let Some(password) = self.secret.filter(|_| pod.template != Template::NoImage) {
-                (pod.alive, pod.hangs, pod.password) = (true, false, password);
+                (pod.alive, pod.hangs, pod.is_locked_up, pod.password) = (true, false, false, password);
                 self.registered.insert(slot);
             }
         } else if !pod.serving {
