@@ -11,7 +11,8 @@ until [ -e "$2/standby.signal" ]; do
   waited=$((waited + 1))
 done
 # Until it follows, its pooler may rewind it, and an aborted rewind leaves unusable data.
-waited=$(($(date +%s) - $(stat -c %Y "$2/standby.signal")))
+demoted=$(stat -c %Y "$2/standby.signal") || exit 0
+waited=$(($(date +%s) - demoted))
 until [ "$waited" -ge "$3" ] || grep -qs "^primary_conninfo = '[^']" "$2/postgresql.auto.conf"; do
   sleep 1
   waited=$((waited + 1))

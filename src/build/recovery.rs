@@ -34,11 +34,21 @@ mod tests {
     /// Size of a WAL segment in bytes.
     const SEGMENT: usize = 16 << 20;
     /// Replaces pgBackRest in tests: prints its arguments, and returns each requested file, or only those with one
-    /// name. `pg_controldata` reports a backup that starts at `$BACKUP_START`.
+    /// name. `pg_controldata` reports a backup that starts at `$BACKUP_START`. The primary is on timeline 3, unless
+    /// a file in the directory holds another answer.
     const PGBACKREST: &str = "pg_controldata() {
         echo \"Database cluster state:               in archive recovery\"
         echo \"Backup start location:                $BACKUP_START\"
         echo \"Backup end location:                  0/0\"
+    }
+    postgres() { echo host=a-0; }
+    psql() {
+        case $3/$5 in
+        'host=a-0 replication=true/IDENTIFY_SYSTEM') cat system || echo '77|3|0/90000A0|' ;;
+        */'TIMELINE_HISTORY 3') printf '00000003.history|1\\t0/2000028\\twhy\\n\\n2\\t0/60000A0\\twhy\\n' ;;
+        *) return 1 ;;
+        esac
+        [ ! -e down ]
     }
     pgbackrest() {
         echo \"$@\"
@@ -219,6 +229,32 @@ mod tests {
                 expected,
                 "{what}: a segment and a history are handed out"
             );
+        }
+    }
+
+    /// The member has not streamed from its new primary yet, and the former one has archived more WAL.
+    #[test]
+    fn a_cohort_member_restores_only_wal_that_its_primary_has() {
+        let follows = settings("primary_conninfo = 'host=a-0'\n");
+        let own = ("pg_wal/00000002.history", "1\t0/2000028\twhy\n");
+        let not_promoted = ("system", "77|1|0/60000A0|\n");
+        for (file, primary, bytes) in [
+            ("000000010000000000000002", None, Some(0x28)),
+            ("000000020000000000000005", None, Some(SEGMENT)),
+            ("000000020000000000000006", None, Some(0xA0)),
+            ("000000020000000000000007", None, None),
+            ("000000030000000000000008", None, Some(SEGMENT)),
+            ("000000030000000000000009", None, None),
+            ("000000040000000000000008", None, None),
+            ("000000010000000000000005", Some(not_promoted), Some(SEGMENT)),
+            ("000000010000000000000006", Some(not_promoted), None),
+            ("000000020000000000000005", Some(("down", "")), None),
+        ] {
+            let files: Vec<_> = [PROMISE, follows, own].into_iter().chain(primary).collect();
+            let (output, restored) = restore_among(file, &files, "", "0/0");
+            assert_eq!(output.status.code(), Some(i32::from(bytes.is_none())), "{file}: {output:?}");
+            let kept = restored.map(|restored| restored.iter().take_while(|byte| **byte != 0).count());
+            assert_eq!(kept, bytes, "{file} with {primary:?}");
         }
     }
 

@@ -11,7 +11,8 @@
 # its own WAL goes beyond the fork, and segments of a former primary would put it ahead of the next one. So a member gets
 # - no history file, because it streams them from its primary. The exception is its promotion: it numbers its new timeline
 #   after the newest one that it knows, and two timelines must not have the same number;
-# - no segment while no primary is configured.
+# - only WAL that its primary has too. The primary is asked each time, because PostgreSQL tries the archive before it streams
+#   the history of a new primary.
 # An instance that is being restored from a backup gets all files until it is consistent.
 set -eu
 
@@ -26,13 +27,34 @@ position() {
     echo $((0x$1 * 4294967296 + 0x$2))
 }
 
-# Prints the position at which the newest known timeline forked from timeline $1, if it did.
+# Prints the newest history file of this instance.
+own_history() {
+    for newest in pg_wal/????????.history; do :; done
+    [ ! -f "$newest" ] || cat "$newest"
+}
+
+ask_primary() {
+    PGCONNECT_TIMEOUT=5 psql -XwAt -d "$(postgres -C primary_conninfo -D .) replication=true" -c "$1"
+}
+
+# Prints the history of the primary. Its own timeline ends before the segment in which it writes, which can be streamed.
+primary_history() {
+    system=$(ask_primary IDENTIFY_SYSTEM) || return
+    IFS='|' read -r _ timeline at _ <<END
+$system
+END
+    if [ "$timeline" != 1 ]; then
+        file=$(ask_primary "TIMELINE_HISTORY $timeline") || return
+        echo "${file#*|}"
+    fi
+    printf '%s %s/%X\n' "$timeline" "${at%/*}" $((0x${at#*/} / SIZE * SIZE))
+}
+
+# Prints the position at which the history $2 leaves timeline $1, if it does.
 left_at() {
-    for history in pg_wal/????????.history; do :; done
-    [ -f "$history" ] || return 0
-    while read -r timeline at _; do
+    echo "$2" | while read -r timeline at _; do
         [ "$timeline" != "$1" ] || position "${at%/*}" "${at#*/}"
-    done <"$history"
+    done
 }
 
 # True if the pooler has promised to ignore terms below a number.
@@ -88,10 +110,7 @@ fetch() {
 
 # Fetches a segment, and keeps only the given number of bytes, which were written before the fork.
 fetch_until() {
-    if [ "$3" -le 0 ]; then
-        echo "segment $1 is left out: the timeline was left by then" >&2
-        exit 1
-    fi
+    [ "$3" -gt 0 ] || leave_out "$1" "the timeline has ended by then"
     if [ "$3" -ge "$SIZE" ]; then
         fetch "$1" "$2"
         return
@@ -103,22 +122,26 @@ fetch_until() {
     truncate -s "$SIZE" "$2"
 }
 
-if has_promised && ! is_restoring; then
-    case $1 in
-    *.history) is_about_to_lead || leave_out "$1" "a member of the cohort follows its primary only" ;;
-    *) is_set primary_conninfo || leave_out "$1" "a member of the cohort has no primary to follow yet" ;;
-    esac
-fi
+is_member=
+if has_promised && ! is_restoring; then is_member=yes; fi
 
-# Segments are named by timeline, and by both halves of their number.
 case $1 in
+*.history) [ -z "$is_member" ] || is_about_to_lead || leave_out "$1" "a member of the cohort follows its primary only" ;;
+# Segments are named by timeline, and by both halves of their number.
 ????????????????????????)
+    if [ -n "$is_member" ]; then
+        is_set primary_conninfo || leave_out "$1" "a member of the cohort has no primary to follow yet"
+        history=$(primary_history) || leave_out "$1" "the primary does not answer"
+    else
+        history=$(own_history)
+    fi
     number=${1#????????}
-    left=$(left_at $((0x${1%"$number"})))
+    left=$(left_at $((0x${1%"$number"})) "$history")
     if [ -n "$left" ]; then
         fetch_until "$1" "$2" $((left - $(position "${number%????????}" "${number#????????}000000")))
         exit
     fi
+    [ -z "$is_member" ] || leave_out "$1" "its timeline is not in the history of the primary"
     ;;
 esac
 fetch "$1" "$2"

@@ -10,6 +10,7 @@ use kube::api::{Api, EvictParams};
 use testbed::{Node, Process};
 use tokio::time::{sleep, timeout};
 
+use super::restore::archive;
 use super::volumes::data_claim;
 use crate::bench::Bench;
 use crate::cluster::{Cluster, PATIENCE, Seen};
@@ -28,7 +29,18 @@ pub async fn a_deleted_primary_is_replaced(bench: &mut Bench) -> anyhow::Result<
     cluster.show(&["delete", "pod", &primary, "--wait=false"]).await?;
     another_primary(cluster, &primary).await?;
     set_paused(cluster, "null").await?;
-    episode.end(cluster).await
+    episode.end(cluster).await?;
+    a_member_can_use_the_archive(cluster).await
+}
+
+/// A standby that has voted gets archived WAL only with the consent of its primary. It needs this after a long absence.
+async fn a_member_can_use_the_archive(cluster: &Cluster) -> anyhow::Result<()> {
+    let seen = cluster.see().await?;
+    let (primary, standby) = seen.primary().zip(seen.standby()).context("no primary and standby")?;
+    let segment = archive(cluster, primary).await?;
+    let copy = "pg_wal/fetched";
+    let fetch = format!("sh /etc/pgctld/restore_wal.sh {segment} {copy} >&2 && test -s {copy} && rm {copy}");
+    cluster.local_sql(&standby, &format!("copy (select where false) to program '{fetch}'")).await.map(drop)
 }
 
 async fn set_paused(cluster: &Cluster, value: &str) -> anyhow::Result<()> {

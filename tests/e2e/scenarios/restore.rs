@@ -342,8 +342,8 @@ async fn commit_rows(cluster: &Cluster) -> anyhow::Result<String> {
     Ok(moment)
 }
 
-/// Waits until all WAL of a primary is archived.
-pub async fn archive(cluster: &Cluster, pod: &str) -> anyhow::Result<()> {
+/// Waits until all WAL of a primary is archived, and returns the name of the last segment.
+pub async fn archive(cluster: &Cluster, pod: &str) -> anyhow::Result<String> {
     let segment = cluster.local_sql(pod, "select pg_walfile_name(pg_switch_wal())").await?;
     let segment = segment.split_whitespace().find(|word| word.len() == 24).context("a segment")?.to_owned();
     let archived = format!("select last_archived_wal >= '{segment}' as archived from pg_stat_archiver");
@@ -353,7 +353,8 @@ pub async fn archive(cluster: &Cluster, pod: &str) -> anyhow::Result<()> {
         }
         anyhow::Ok(())
     };
-    timeout(PATIENCE, wait).await.context("the log is not archived")?
+    timeout(PATIENCE, wait).await.context("the log is not archived")??;
+    Ok(segment)
 }
 
 /// Waits until a condition of a cluster's shards contains a text.
