@@ -44,7 +44,11 @@ pub async fn the_operator_is_upgraded_and_downgraded(bench: &mut Bench) -> anyho
     let (cluster, node) = bench.cluster().await?;
     let (kubectl, report) = (node.kubectl(), &cluster.report);
     node.load(vec![Image::operator(OPERATOR.into()).tagged("new")]).await?;
-    let reviews = Reviews::start(node.client(), &format!("{}{BACKUP}", cluster.manifest.text))?;
+    // An earlier replica refuses the revision that a later one gives to a new cluster, as UPGRADING.md says.
+    let revision =
+        ["get", "multigresclusters", "-o", "jsonpath=  workloadRevision: {.items[0].spec.workloadRevision}"];
+    let revision = cluster.kubectl(&revision).await?;
+    let reviews = Reviews::start(node.client(), &format!("{}{BACKUP}{revision}\n", cluster.manifest.text))?;
     reviews.advance(SOME).await?;
     let new = Path::new(OPERATOR);
     apply(&kubectl, report, new, &["crds"]).await?;
