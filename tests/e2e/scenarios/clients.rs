@@ -3,13 +3,13 @@
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, ensure};
 use kube::ResourceExt;
 use testbed::pki::Authority;
 
 use super::renewal::store;
 use super::rollout::all_are_replaced;
-use crate::bench::{Bench, STAYS};
+use crate::bench::{Bench, STAYS, STAYS_WITH_DIRECT_ACCESS};
 use crate::cluster::POSTGRES;
 use crate::connection::Connection;
 use crate::episode::Episode;
@@ -60,17 +60,16 @@ pub async fn clients_reach_postgresql_directly(bench: &mut Bench) -> anyhow::Res
         pg_recvlogical --dbname="$0" --slot=changes --create-slot
         pg_recvlogical --dbname="$0" --slot=changes --drop-slot"#;
     let (cluster, _) = bench.cluster().await?;
-    let direct = format!("{STAYS}\n        directAccess: {{enabled: true}}");
     let episode = Episode::begin(cluster, "direct access, and a statement of 32 s").disrupting_none();
     let session = cluster.journal.gateway().connect().await?;
     let slow = tokio::spawn(async move { session.batch_execute("select pg_sleep(32)").await });
-    cluster.change(&[(STAYS, &direct)]).await?;
+    cluster.change(&[(STAYS, STAYS_WITH_DIRECT_ACCESS)]).await?;
     let seen = cluster.settled().await?;
     let uri = Connection::made(cluster.client(), &cluster.manifest).await?.direct.context("no uri_direct")?;
     let client = seen.standby().context("no standby")?;
     let output = cluster.exec(&client, &["sh", "-c", CLIENTS, &uri]).await?;
     ensure!(output == "f\n1\n", "{output}");
-    cluster.change(&[(&direct, STAYS)]).await?;
+    cluster.change(&[(STAYS_WITH_DIRECT_ACCESS, STAYS)]).await?;
     slow.await?.context("the gateway limits statements")?;
     episode.end(cluster).await
 }
@@ -83,44 +82,50 @@ pub async fn the_table_of_clients_is_true(bench: &mut Bench) -> anyhow::Result<(
     let connection = Connection::made(cluster.client(), &cluster.manifest).await?;
     let password = connection.password.context("no password")?;
     let pods: Vec<String> = cluster.see().await?.pods.iter().map(ResourceExt::name_any).collect();
-    let ways = [(vec![connection.service], ["", "?"]), (pods.clone(), PRIMARY)];
-    let mut rows = Vec::new();
-    for (client, command) in TOOLS.into_iter().chain(DRIVERS) {
-        let mut cells = Vec::new();
-        for (services, [libpq, jdbc]) in &ways {
-            let uri = |hosts: &str| format!("postgresql://postgres@{hosts}/{database}{libpq}");
-            let result = if TOOLS.contains(&(client, command)) {
-                let script = format!("export URI=$0 PGPASSWORD=$1; {command}");
-                cluster.exec(&pods[0], &["sh", "-ec", &script, &uri(&services.join(",")), &password]).await
-            } else {
-                let mut hosts = Vec::new();
-                for service in services {
-                    hosts.push(format!(
-                        "127.0.0.1:{}",
-                        node.forward_service(namespace, service, POSTGRES).await?
-                    ));
-                }
-                let hosts = hosts.join(",");
-                let output = Command::new("sh")
-                    .args(["-c", command])
-                    .current_dir("tests/e2e/scenarios/clients")
-                    .env("PGPASSWORD", &password)
-                    .env("URI", uri(&hosts))
-                    .env("JDBC", format!("jdbc:postgresql://{hosts}/{database}{jdbc}"))
-                    .output()?;
-                let errors = String::from_utf8(output.stderr)?;
-                if output.status.success() { Ok(errors) } else { Err(anyhow!(errors)) }
-            };
-            cells.push(if result.is_ok() { "works" } else { "fails" });
-            if let Err(error) = result {
-                cluster.report.command(command, &format!("{error:#}").replace(&password, "…"));
-            }
+    let gateway = [connection.service];
+    let mut columns = Vec::new();
+    for (services, [libpq, jdbc]) in [(&gateway[..], ["", "?"]), (&pods[..], PRIMARY)] {
+        let mut forwarded = Vec::new();
+        for service in services {
+            forwarded
+                .push(format!("127.0.0.1:{}", node.forward_service(namespace, service, POSTGRES).await?));
         }
-        rows.push(format!("| {client} | {} |\n", cells.join(" | ")));
+        let uri = |hosts: &[String]| format!("postgresql://postgres@{}/{database}{libpq}", hosts.join(","));
+        let jdbc = format!("jdbc:postgresql://{}/{database}{jdbc}", forwarded.join(","));
+        let cell = |command: &str, result: anyhow::Result<()>| {
+            let Err(error) = result else { return "works" };
+            cluster.report.command(command, &format!("{error:#}").replace(&password, "…"));
+            "fails"
+        };
+        let mut cells = Vec::new();
+        for (_, command) in TOOLS {
+            let script = format!("export URI=$0 PGPASSWORD=$1; {command}");
+            let output = cluster
+                .exec(&pods[0], &["bash", "-eo", "pipefail", "-c", &script, &uri(services), &password])
+                .await;
+            cells.push(cell(command, output.map(drop)));
+        }
+        let variables = [("PGPASSWORD", password.clone()), ("URI", uri(&forwarded)), ("JDBC", jdbc)];
+        cells.extend(DRIVERS.map(|(_, command)| cell(command, run_driver(command, variables.clone()))));
+        columns.push(cells);
     }
+    let row = |(at, (client, _)): (usize, (&str, &str))| {
+        format!("| {client} | {} | {} |\n", columns[0][at], columns[1][at])
+    };
+    let rows: Vec<String> = TOOLS.into_iter().chain(DRIVERS).enumerate().map(row).collect();
     ensure!(DOCUMENT.contains(&rows.concat()), "docs/clients.md must have these rows:\n{}", rows.concat());
     let tables = "copied, drivers, pgbench_accounts, pgbench_branches, pgbench_history, pgbench_tellers";
     cluster.journal.gateway().connect().await?.batch_execute(&format!("drop table {tables}")).await?;
+    Ok(())
+}
+
+fn run_driver(command: &str, variables: [(&str, String); 3]) -> anyhow::Result<()> {
+    let output = Command::new("sh")
+        .args(["-c", command])
+        .current_dir("tests/e2e/scenarios/clients")
+        .envs(variables)
+        .output()?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     Ok(())
 }
 
@@ -143,9 +148,7 @@ pub async fn gateways_drain_and_share_their_certificate(bench: &mut Bench) -> an
     store(&node.kubectl(), cluster.manifest.namespace, &Authority::new()?.server_named(&["gateway"])?)
         .await?;
     let tls = format!("{GATEWAY}tls: {{secretRef: {{name: gateway-certificate}}}}, ");
-    cluster
-        .change(&[(GATEWAY, &tls), (STAYS, &format!("{STAYS}\n        directAccess: {{enabled: true}}"))])
-        .await?;
+    cluster.change(&[(GATEWAY, &tls), (STAYS, STAYS_WITH_DIRECT_ACCESS)]).await?;
     all_are_replaced(cluster, &before).await?;
     let client = cluster.settled().await?.standby().context("no standby")?;
     let uri = Connection::made(cluster.client(), &cluster.manifest).await?.direct.context("no uri_direct")?;

@@ -15,7 +15,7 @@ use testbed::{Image, Kubectl, Node};
 use tokio::time::timeout;
 
 use super::rollout::{EXPORTER, exporter, rolled_out};
-use crate::bench::{Bench, STAYS, delete_namespace};
+use crate::bench::{Bench, STAYS, STAYS_WITH_DIRECT_ACCESS, delete_namespace};
 use crate::cluster::{Cluster, PATIENCE, POSTGRES, create_namespace};
 use crate::connection::Connection;
 use crate::episode::Episode;
@@ -56,12 +56,11 @@ pub async fn other_namespaces_reach_only_gateways(bench: &mut Bench) -> anyhow::
     until_reached(cluster, &kubectl, &all, &open).await.context("with policies")?;
     episode.end(cluster).await?;
 
-    let direct = format!("{STAYS}\n        directAccess: {{enabled: true}}");
     let instances = cluster.see().await?.pods.into_iter().filter_map(|pod| pod.status?.pod_ip);
     let with_instances = instances.map(|address| format!("{address}:{POSTGRES}")).chain(open).collect();
-    cluster.change(&[(STAYS, &direct)]).await?;
+    cluster.change(&[(STAYS, STAYS_WITH_DIRECT_ACCESS)]).await?;
     until_reached(cluster, &kubectl, &all, &with_instances).await.context("with direct access")?;
-    cluster.change(&[(&direct, STAYS)]).await?;
+    cluster.change(&[(STAYS_WITH_DIRECT_ACCESS, STAYS)]).await?;
 
     // The new pod needs connections to and from etcd, the other instances and their pgBackRest.
     let standby = cluster.see().await?.standby().context("there is a standby")?;
