@@ -22,6 +22,8 @@ pub const PATIENCE: Duration = Duration::from_mins(4);
 /// Longest delay between the start or end of an outage and its appearance in the status.
 pub const NOTICE: Duration = Duration::from_secs(5);
 pub const INTERVAL: Duration = Duration::from_millis(250);
+/// How long objects are not read again if the watch has seen no change.
+const UNCHANGED: Duration = Duration::from_secs(1);
 pub const POSTGRES: u16 = 5432;
 /// PostgreSQL's log file, which is only on the data volume.
 pub const POSTGRES_LOG: &str = "/data/pg_data/postgresql.log";
@@ -220,16 +222,22 @@ impl Cluster {
         what: &str,
         holds: impl Fn(&Seen) -> bool,
     ) -> anyhow::Result<Seen> {
-        let mut last = None;
+        let (mut last, mut looked) = (None, None::<Instant>);
         let seen = async {
             loop {
-                match self.see().await {
-                    Ok(seen) if holds(&seen) => return seen,
-                    Ok(seen) => {
-                        self.verify_writes(&seen).await;
-                        last = Some(seen);
-                    }
-                    Err(error) => self.report.note(&format!("the API server: {error:#}")),
+                // Reading all objects four times a second would take a quarter of a small machine.
+                if looked.is_none_or(|at| self.watch.has_changed_since(at) || at.elapsed() > UNCHANGED) {
+                    looked = Some(Instant::now());
+                    let seen = self.see().await;
+                    last = seen
+                        .inspect_err(|error| self.report.note(&format!("the API server: {error:#}")))
+                        .ok();
+                }
+                if let Some(seen) = last.take_if(|seen| holds(seen)) {
+                    return seen;
+                }
+                if let Some(seen) = &last {
+                    self.verify_writes(seen).await;
                 }
                 sleep(INTERVAL).await;
             }

@@ -37,6 +37,8 @@ struct Seen {
     disrupted: usize,
     /// History of `servingWrites` in the status.
     serving: Vec<(Instant, Truth)>,
+    /// When a pod or the cluster changed last.
+    changed: Option<Instant>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
@@ -82,6 +84,10 @@ impl Watch {
     /// Largest number of instances that did not serve at the same time.
     pub fn disrupted(&self) -> usize {
         lock(&self.seen).disrupted
+    }
+
+    pub fn has_changed_since(&self, time: Instant) -> bool {
+        lock(&self.seen).changed >= Some(time)
     }
 
     /// History of `servingWrites` in the status.
@@ -134,6 +140,7 @@ async fn watch_pods(
                 Ok(Change::Init | Change::InitDone) | Err(_) => None,
             };
             seen.count_disrupted();
+            seen.changed = Some(Instant::now());
             text
         };
         if let Some(text) = text {
@@ -155,6 +162,7 @@ async fn watch_status(
         let serving = status.databases.get(database).map(|database| database.serving_writes);
         let serving = serving.unwrap_or_default();
         lock(&seen).serving.push((Instant::now(), serving));
+        lock(&seen).changed = Some(Instant::now());
         let says = summary(&status);
         if says != last {
             report.note(&format!("status: {says}"));
