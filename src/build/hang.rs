@@ -130,19 +130,40 @@ mod tests {
             printf '%s\n' 1 1 1 0 1 1 1 1 0 >new; mv new results; await nothing"#;
         const CHECK: &str =
             r#"[ -e results ] || exit 0; echo >>checks; exit "$(sed -n "$(wc -l <checks)p" results)""#;
+        assert_eq!(watched(PGCTLD, CHECK).0, "socket.hidden\nsocket\nsocket.hidden\n8\n");
+    }
+
+    #[test]
+    fn the_watchdog_stays_the_parent_of_pgctld_and_passes_on_signals_and_its_exit_code() {
+        assert_eq!(watched("exit 3", "true"), (String::new(), Some(3)));
+        // Official images of PostgreSQL are stopped with SIGINT.
+        for signal in ["TERM", "INT"] {
+            let pgctld = format!(
+                r#"trap 'sleep 0.1; echo stopped; exit 4' TERM
+                touch socket; until [ -e socket.hidden ]; do sleep 0.01; done
+                kill -{signal} "$PPID"; while :; do sleep 0.01; done"#
+            );
+            assert_eq!(watched(&pgctld, "true"), ("stopped\n".to_owned(), Some(4)), "{signal}");
+        }
+    }
+
+    /// Output and exit code of the watchdog with these scripts. Its loops end with it, as in a container.
+    fn watched(pgctld: &str, check: &str) -> (String, Option<i32>) {
         let container = Container {
-            command: Some(["sh", "-c", PGCTLD].map(str::to_owned).into()),
-            liveness_probe: Some(exec(&["sh", "-c", CHECK])),
+            command: Some(["sh", "-c", pgctld].map(str::to_owned).into()),
+            liveness_probe: Some(exec(&["sh", "-c", check])),
             ..Container::default()
         };
         let mut command = with_watchdog(container, "socket", "/s", "5432").command.unwrap();
         command[2].insert_str(0, "pg_isready() { [ -e accepts ]; }; sleep() { command sleep \"0.0$1\"; }\n");
         // It would race with the trap.
-        command[2] = command[2].replace("-QUIT", "-0");
+        command[2] = command[2].replace("-KILL", "-0");
         let directory = tempfile::tempdir().unwrap();
-        let output =
-            Command::new("timeout").arg("60").args(command).current_dir(&directory).output().unwrap();
-        assert_eq!(String::from_utf8_lossy(&output.stdout), "socket.hidden\nsocket\nsocket.hidden\n8\n");
+        let mut timeout = Command::new("timeout");
+        timeout.args(["60", "sh", "-c", r#""$@"; echo $? >code; kill -KILL 0"#, "container"]).args(command);
+        let output = timeout.current_dir(&directory).output().unwrap();
+        let code = fs::read_to_string(directory.path().join("code")).unwrap_or_default();
+        (String::from_utf8_lossy(&output.stdout).into_owned(), code.trim().parse().ok())
     }
 
     /// A restart needs at least twenty seconds without an answer, even on a busy node.

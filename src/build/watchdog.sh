@@ -4,7 +4,15 @@
 # $4: the number of words of the check for hangs, which follows. It ignores further words: the command of pgctld.
 socket=$1 directory=$2 port=$3 words=$4
 shift 4
-read -r pgctld _ </proc/self/stat
+
+# As a container's first process, pgctld would reap its own children too early, and take a good `pg_rewind` or `pg_ctl`
+# for a failed one. So this shell stays, and reaps orphans while it waits.
+(
+  shift "$words"
+  exec "$@"
+) &
+pgctld=$!
+trap 'kill -TERM "$pgctld"; wait "$pgctld"; exit $?' TERM INT
 
 # `/ready` only asks if both sockets are open, which they also are while PostgreSQL recovers or hangs.
 hide_while_unready() {
@@ -29,8 +37,7 @@ end_after_a_hang() {
   echo "PostgreSQL has answered none of four checks in a row, so its container ends." >&2
   kill -TERM "$pgctld"
   sleep 5
-  # The first process of a container ignores SIGKILL from within.
-  kill -QUIT "$pgctld"
+  kill -KILL "$pgctld"
 }
 
 (
@@ -39,5 +46,4 @@ end_after_a_hang() {
   hide_while_unready 2>/dev/null &
   end_after_a_hang "$@" &
 )
-shift "$words"
-exec "$@"
+wait "$pgctld"
