@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use kube::ResourceExt;
+use testbed::Node;
 use tokio::time::{sleep, timeout};
 
-use super::failover::{another_term, kill_instance, primary};
+use super::failover::{kill_instance, primary};
 use super::handover::{NAMESPACE, switch_in_turns, with_pools};
 use crate::bench::{Bench, delete_namespace};
-use crate::cluster::{Cluster, PATIENCE};
+use crate::cluster::{Cluster, PATIENCE, Seen};
 use crate::connection::Connection;
 use crate::consensus::Consensus;
 use crate::episode::Episode;
@@ -31,18 +32,33 @@ pub async fn a_reader_follows_each_primary(bench: &mut Bench) -> anyhow::Result<
     only_the_reader_reads(&cluster).await?;
     a_lagging_reader_is_dropped(&cluster).await?;
     let episode = Episode::begin(&cluster, "failovers beside a reader").disrupting_all();
-    for _ in 0..soak::repeats() {
-        let (former, before) = (primary(&cluster).await?, Consensus::ask(&cluster).await?);
-        kill_instance(&cluster, &bench.node, &former).await?;
-        cluster.show(&["delete", "pod", &former, "--grace-period=1", "--wait=false"]).await?;
-        another_term(&cluster, &before).await?;
-        cluster.advance(5).await?;
+    let (mut failovers, mut returns) = (0, 0);
+    while failovers < soak::repeats() {
+        if lose_the_primary(&cluster, &bench.node).await? {
+            failovers += 1;
+        } else {
+            returns += 1;
+        }
+        ensure!(returns <= failovers + 3, "the primary is always back before an election");
         follows_without_a_vote(&cluster).await?;
     }
     only_the_reader_reads(&cluster).await?;
     episode.end(&cluster).await?;
     drop(cluster);
     delete_namespace(&bench.node, NAMESPACE).await
+}
+
+/// Returns true after an election. A primary that is back before it goes on in its term.
+async fn lose_the_primary(cluster: &Cluster, node: &Node) -> anyhow::Result<bool> {
+    let (former, before) = (primary(cluster).await?, Consensus::ask(cluster).await?);
+    let uid = |seen: &Seen| seen.pod(&former).and_then(ResourceExt::uid);
+    let killed = uid(&cluster.see().await?);
+    kill_instance(cluster, node, &former).await?;
+    cluster.show(&["delete", "pod", &former, "--grace-period=1", "--wait=false"]).await?;
+    cluster.until("the pod is gone", |seen| uid(seen) != killed).await?;
+    cluster.advance(5).await?;
+    cluster.settled().await?;
+    Ok(Consensus::ask(cluster).await?.number.0 > before.number.0)
 }
 
 /// The reader has all writes, and commits do not count it. Returns its pod.
