@@ -68,7 +68,7 @@ fn idle_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
         }
     });
     let replacements = shard.outdated().filter(|(pod, _)| is_idle(shard, pod)).map(|(pod, why)| {
-        may_go(shard, &pod.name, Purpose::ReplaceIdle).map(|()| Action::end(pod, Cause::Idle(why.clone())))
+        may_replace(shard, pod, Purpose::ReplaceIdle).map(|()| Action::end(pod, Cause::Idle(why.clone())))
     });
     removals.chain(replacements).min_by_key(Result::is_err)
 }
@@ -93,10 +93,19 @@ fn serving_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
 
 /// Continues the rollout without a known primary. This never removes instances, so all volumes stay.
 fn forced_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
-    if let Some((pod, _)) = shard.outdated().min_by_key(|(pod, _)| cost(shard, pod)) {
-        return Some(may_go(shard, &pod.name, Purpose::Force).map(|()| Action::end(pod, Cause::Forced)));
+    let order = |pod: &Pod| (shard.loses_its_vote(pod), cost(shard, pod));
+    if let Some((pod, _)) = shard.outdated().min_by_key(|(pod, _)| order(pod)) {
+        return Some(may_replace(shard, pod, Purpose::Force).map(|()| Action::end(pod, Cause::Forced)));
     }
     shard.surplus().first().map(|(pool, _)| Err(too_few(shard, pool)))
+}
+
+/// A voter that returns as a reader is missing in each election, like one that is removed.
+fn may_replace(shard: &ShardState, pod: &Pod, purpose: Purpose) -> Result<(), Wait> {
+    if shard.loses_its_vote(pod) {
+        may_go(shard, &pod.name, Purpose::RemoveIdle)?;
+    }
+    may_go(shard, &pod.name, purpose)
 }
 
 fn is_forced(shard: &ShardState) -> bool {

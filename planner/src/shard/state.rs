@@ -288,6 +288,13 @@ impl ShardState {
         self.pods.iter().filter(|pod| !self.roles.is_reader(&pod.name))
     }
 
+    /// True if a pod is registered as a voter, and a new one would be a reader.
+    pub(super) fn loses_its_vote(&self, pod: &Pod) -> bool {
+        self.has_readers
+            && self.pool_of(pod).is_some_and(|pool| pool.is_read_only)
+            && self.roles.members.get(&pod.name).is_some_and(|member| !member.is_reader)
+    }
+
     /// True if the shard has two working voters, and the spec wants no other number.
     pub(super) fn is_pair(&self) -> bool {
         let wanted: i32 = self.pools.iter().filter(|pool| !pool.is_read_only).map(|pool| pool.desired).sum();

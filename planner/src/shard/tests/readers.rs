@@ -55,6 +55,38 @@ fn a_voter_that_became_a_reader_leaves_the_cohort_before_the_next_step() {
 }
 
 #[test]
+fn a_voter_becomes_a_reader_only_while_the_shard_can_do_without_its_vote() {
+    let converting = || {
+        let mut shard = shard_of(&[("a", 2), ("b", 2)]);
+        (shard.has_readers, shard.pools[1].is_read_only) = (true, true);
+        shard.lead("a-0");
+        shard.named("b-0").outdated = Some(Outdated::Template);
+        shard
+    };
+    let crashed = |change: Change| {
+        outcome(converting(), |shard| {
+            shard.crash("b-0");
+            change(shard);
+        })
+    };
+    assert_eq!(crashed(|_| {}), "delete b-0");
+    assert_eq!(crashed(ShardState::unlead), "AwaitingTopology");
+    assert_eq!(
+        crashed(|shard| ["a-1", "b-1"].into_iter().for_each(|pod| shard.detach(pod))),
+        "AwaitingQuorum"
+    );
+
+    let mut forced = Passes::new(converting(), |shard| {
+        shard.unlead();
+        shard.forced_at = Some(shard.time);
+    });
+    forced.at(0);
+    assert_eq!(summary(&forced.at(300)), "AwaitingTopology");
+    forced.shard.named("a-0").outdated = Some(Outdated::Template);
+    assert_eq!(summary(&forced.at(301)), "evict a-0");
+}
+
+#[test]
 fn readers_that_wait_for_a_primary_do_not_delay_it() {
     let mut shard = with_readers();
     (shard.has_readers, shard.pools[1].desired) = (true, 3);
