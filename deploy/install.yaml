@@ -5310,7 +5310,7 @@ spec:
                 nullable: true
                 properties:
                   clients:
-                    description: "Peers that may connect to the PostgreSQL ports of the gateways. Default: all."
+                    description: "Peers that may connect to the PostgreSQL ports of gateways, and of instances with `directAccess`. Default: all."
                     items:
                       description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                       properties:
@@ -5394,8 +5394,8 @@ spec:
                   enabled:
                     description: |-
                       If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the
-                      cluster's own pods, and only gateways accept others, namely PostgreSQL clients. Default: false; the mutating
-                      webhook writes true into new clusters.
+                      cluster's own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default:
+                      false; the mutating webhook writes true into new clusters.
                     nullable: true
                     type: boolean
                 type: object
@@ -7472,7 +7472,7 @@ spec:
                     nullable: true
                     properties:
                       clients:
-                        description: "Peers that may connect to the PostgreSQL ports of the gateways. Default: all."
+                        description: "Peers that may connect to the PostgreSQL ports of gateways, and of instances with `directAccess`. Default: all."
                         items:
                           description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                           properties:
@@ -7556,8 +7556,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the
-                          cluster's own pods, and only gateways accept others, namely PostgreSQL clients. Default: false; the mutating
-                          webhook writes true into new clusters.
+                          cluster's own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default:
+                          false; the mutating webhook writes true into new clusters.
                         nullable: true
                         type: boolean
                     type: object
@@ -8526,7 +8526,7 @@ spec:
                     nullable: true
                     properties:
                       clients:
-                        description: "Peers that may connect to the PostgreSQL ports of the gateways. Default: all."
+                        description: "Peers that may connect to the PostgreSQL ports of gateways, and of instances with `directAccess`. Default: all."
                         items:
                           description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                           properties:
@@ -8610,8 +8610,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the
-                          cluster's own pods, and only gateways accept others, namely PostgreSQL clients. Default: false; the mutating
-                          webhook writes true into new clusters.
+                          cluster's own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default:
+                          false; the mutating webhook writes true into new clusters.
                         nullable: true
                         type: boolean
                     type: object
@@ -9604,7 +9604,7 @@ spec:
                     nullable: true
                     properties:
                       clients:
-                        description: "Peers that may connect to the PostgreSQL ports of the gateways. Default: all."
+                        description: "Peers that may connect to the PostgreSQL ports of gateways, and of instances with `directAccess`. Default: all."
                         items:
                           description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                           properties:
@@ -9688,8 +9688,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the
-                          cluster's own pods, and only gateways accept others, namely PostgreSQL clients. Default: false; the mutating
-                          webhook writes true into new clusters.
+                          cluster's own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default:
+                          false; the mutating webhook writes true into new clusters.
                         nullable: true
                         type: boolean
                     type: object
@@ -10800,7 +10800,7 @@ spec:
                     nullable: true
                     properties:
                       clients:
-                        description: "Peers that may connect to the PostgreSQL ports of the gateways. Default: all."
+                        description: "Peers that may connect to the PostgreSQL ports of gateways, and of instances with `directAccess`. Default: all."
                         items:
                           description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                           properties:
@@ -10884,8 +10884,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the
-                          cluster's own pods, and only gateways accept others, namely PostgreSQL clients. Default: false; the mutating
-                          webhook writes true into new clusters.
+                          cluster's own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default:
+                          false; the mutating webhook writes true into new clusters.
                         nullable: true
                         type: boolean
                     type: object
@@ -11806,7 +11806,7 @@ spec:
                     nullable: true
                     properties:
                       clients:
-                        description: "Peers that may connect to the PostgreSQL ports of the gateways. Default: all."
+                        description: "Peers that may connect to the PostgreSQL ports of gateways, and of instances with `directAccess`. Default: all."
                         items:
                           description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                           properties:
@@ -11890,8 +11890,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the
-                          cluster's own pods, and only gateways accept others, namely PostgreSQL clients. Default: false; the mutating
-                          webhook writes true into new clusters.
+                          cluster's own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default:
+                          false; the mutating webhook writes true into new clusters.
                         nullable: true
                         type: boolean
                     type: object

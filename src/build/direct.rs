@@ -14,9 +14,14 @@ const CERTIFICATE_PATH: &str = "/etc/multigres/tls";
 /// Makes PostgreSQL load a renewed certificate.
 const RELOAD: &str = include_str!("direct/reload.sh");
 /// Part of the script that starts PostgreSQL. These are no parameters, because older pods read those too, and would
-/// not start without the files.
-const START: &str = r#"[ "$1" != start ] || [ ! -f /etc/multigres/tls/tls.key ] ||
-    set -- "$@" -o "-c ssl=on -c ssl_cert_file=/etc/multigres/tls/tls.crt -c ssl_key_file=/etc/multigres/tls/tls.key"
+/// not start without the files. Other pods must use TLS, as at a gateway; standbys do whenever it is offered. The
+/// exporter connects from the same pod, without it.
+const START: &str = r#"if [ "$1" = start ] && [ -f /etc/multigres/tls/tls.key ]; then
+    sed 's/^host /hostssl /' "$directory/pg_hba_template.conf" >/data/pg_hba_tls.conf
+    printf 'host all all %s scram-sha-256\n' 127.0.0.1/32 ::1/128 >>/data/pg_hba_tls.conf
+    set -- "$@" -o "-c ssl=on -c ssl_cert_file=/etc/multigres/tls/tls.crt -c ssl_key_file=/etc/multigres/tls/tls.key" \
+        -o "-c hba_file=/data/pg_hba_tls.conf"
+fi
 "#;
 
 /// `host:port` of all instances that can be the primary, separated by commas. None without direct access.

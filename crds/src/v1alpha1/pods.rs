@@ -97,11 +97,11 @@ pub struct PodSettings {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NetworkPolicySettings {
     /// If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the
-    /// cluster's own pods, and only gateways accept others, namely PostgreSQL clients. Default: false; the mutating
-    /// webhook writes true into new clusters.
+    /// cluster's own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default:
+    /// false; the mutating webhook writes true into new clusters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
-    /// Peers that may connect to the PostgreSQL ports of the gateways. Default: all.
+    /// Peers that may connect to the PostgreSQL ports of gateways, and of instances with `directAccess`. Default: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub clients: Vec<NetworkPolicyPeer>,

@@ -155,5 +155,13 @@ pub async fn gateways_drain_and_share_their_certificate(bench: &mut Bench) -> an
     let is_encrypted = "select ssl from pg_stat_ssl where pid = pg_backend_pid()";
     let answer = cluster.exec(&client, &["psql", "-XAt", &uri, "-c", is_encrypted]).await?;
     ensure!(uri.contains("sslmode=require") && answer == "t\n", "{answer}");
+    let plain = uri.replace("sslmode=require", "sslmode=disable");
+    let refusal = cluster.exec(&client, &["psql", "-X", &plain, "-c", "select"]).await.err();
+    let refusal = format!("{:#}", refusal.context("PostgreSQL accepts clients without TLS")?);
+    ensure!(refusal.contains("no encryption"), "{refusal}");
+    // This is how the exporter connects.
+    cluster
+        .exec(&client, &["psql", "-X", &format!("{plain}&host=localhost&port=5432"), "-c", "select"])
+        .await?;
     bench.discard_cluster().await
 }

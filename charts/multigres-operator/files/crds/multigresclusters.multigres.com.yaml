@@ -5309,7 +5309,7 @@ spec:
                 nullable: true
                 properties:
                   clients:
-                    description: "Peers that may connect to the PostgreSQL ports of the gateways. Default: all."
+                    description: "Peers that may connect to the PostgreSQL ports of gateways, and of instances with `directAccess`. Default: all."
                     items:
                       description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                       properties:
@@ -5393,8 +5393,8 @@ spec:
                   enabled:
                     description: |-
                       If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the
-                      cluster's own pods, and only gateways accept others, namely PostgreSQL clients. Default: false; the mutating
-                      webhook writes true into new clusters.
+                      cluster's own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default:
+                      false; the mutating webhook writes true into new clusters.
                     nullable: true
                     type: boolean
                 type: object
