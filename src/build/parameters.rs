@@ -16,6 +16,8 @@ pub const CONFIGURATION_PATH: &str = "/etc/pgctld";
 const FILE: &str = "postgresql.conf";
 const PG_CTL_FILE: &str = "pg_ctl";
 const PG_CTL: &str = include_str!("parameters/pg_ctl.sh");
+/// Another script on that path, which makes rewinds safe in PostgreSQL 15.
+const PG_REWIND: (&str, &str) = ("pg_rewind", include_str!("parameters/pg_rewind.sh"));
 /// First words of a command line that runs the rest with the script on its path.
 const RUN: [&str; 4] = ["sh", "-c", r#"export PATH="$0:$PATH"; exec "$@""#, CONFIGURATION_PATH];
 
@@ -32,7 +34,8 @@ pub fn files(shard: &MultiShardSpec) -> Vec<(&'static str, String)> {
         return Vec::new();
     }
     let [file, (name, script)] = included(&shard.parameters);
-    vec![file, (name, if shard.certificate().is_some() { direct::with_tls(&script) } else { script })]
+    let script = if shard.certificate().is_some() { direct::with_tls(&script) } else { script };
+    vec![file, (name, script), (PG_REWIND.0, PG_REWIND.1.to_owned())]
 }
 
 fn included(parameters: &StringMap) -> [(&'static str, String); 2] {
@@ -105,6 +108,40 @@ track_commit_timestamp setting:       off
     fn program(path: &Path, script: &str) {
         fs::write(path, script).unwrap();
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    #[test]
+    fn postgresql_15_is_rewound_only_after_a_checkpoint_of_its_source() {
+        let rewind = |version: &str, psql: &str| {
+            let directory = tempfile::tempdir().unwrap();
+            let at = |name: &str| directory.path().join(name);
+            fs::create_dir(at("etc")).unwrap();
+            program(&at("etc").join(PG_REWIND.0), PG_REWIND.1);
+            program(&at("psql"), &format!("#!/bin/sh\n{psql}"));
+            program(&at("pg_rewind"), "#!/bin/sh\necho \"rewind from $2\"");
+            fs::write(at("PG_VERSION"), format!("{version}\n")).unwrap();
+            let output = Command::new(RUN[0])
+                .args([
+                    RUN[1],
+                    RUN[2],
+                    at("etc").to_str().unwrap(),
+                    "pg_rewind",
+                    "--source-server",
+                    "host=a port=1",
+                ])
+                .env("PATH", format!("{}:/usr/bin:/bin", directory.path().display()))
+                .env("PGDATA", directory.path())
+                .output()
+                .unwrap();
+            (String::from_utf8(output.stdout).unwrap(), output.status.success())
+        };
+        let psql = r#"echo "$5 on $3""#;
+        assert_eq!(
+            rewind("15", psql),
+            ("CHECKPOINT on host=a port=1\nrewind from host=a port=1\n".into(), true)
+        );
+        assert_eq!(rewind("15", "exit 2"), (String::new(), false));
+        assert_eq!(rewind("16", psql), ("rewind from host=a port=1\n".into(), true));
     }
 
     /// Runs `pg_ctl` as pgctld does, twice, with data that has these further files. Returns the arguments of PostgreSQL's
