@@ -160,8 +160,7 @@ pub async fn gateways_drain_and_share_their_certificate(bench: &mut Bench) -> an
     let refusal = format!("{:#}", refusal.context("PostgreSQL accepts clients without TLS")?);
     ensure!(refusal.contains("no encryption"), "{refusal}");
     // This is how the exporter connects.
-    cluster
-        .exec(&client, &["psql", "-X", &format!("{plain}&host=localhost&port=5432"), "-c", "select"])
-        .await?;
+    let local = format!("{plain}&host=localhost&port=5432&target_session_attrs=any");
+    cluster.exec(&client, &["psql", "-X", &local, "-c", "select"]).await?;
     bench.discard_cluster().await
 }
