@@ -22,7 +22,7 @@ pub const PATIENCE: Duration = Duration::from_mins(4);
 /// Longest delay between the start or end of an outage and its appearance in the status.
 pub const NOTICE: Duration = Duration::from_secs(5);
 pub const INTERVAL: Duration = Duration::from_millis(250);
-/// How long objects are not read again if the watch has seen no change.
+/// Interval at which a wait reads the objects again while the watch sees no change.
 const UNCHANGED: Duration = Duration::from_secs(1);
 pub const POSTGRES: u16 = 5432;
 /// PostgreSQL's log file, which is only on the data volume.
