@@ -208,6 +208,8 @@ fn removals(
             Some(ShardName { database, table_group, .. }) if !databases[database].contains(table_group) => {
                 format!("table group {table_group:?} of {database:?}")
             }
+            // The backups move to a bucket, and the operator keeps their former volume.
+            _ if matches!(part, Part::Backups(_)) => continue,
             _ => part.to_string(),
         };
         let (pods, volumes) = removed.entry(what).or_default();

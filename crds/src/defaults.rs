@@ -32,7 +32,7 @@ pub const FAILBACK_SECONDS: i32 = 300;
 
 /// Size of etcd's volumes.
 pub const ETCD_STORAGE: &str = "10Gi";
-/// Size of a shard's backup volume.
+/// Size of a shard's backup volume, unless the cluster has a `backupVolumeSize`.
 pub const BACKUP_STORAGE: &str = "10Gi";
 /// Time of the daily backup of a new cluster.
 pub const BACKUP_CRON: &str = "0 2 * * *";

@@ -19,7 +19,10 @@ mod topology;
 mod units;
 
 pub use crate::deprecated::resolve::*;
-pub use backups::{backup, backup_location, backup_setting, configured_backup_location, default_backup};
+pub use backups::{
+    backup, backup_location, backup_setting, configured_backup_location, default_backup,
+    default_backup_volume,
+};
 pub use children::{
     children, children_without_shards, is_managed, section_is_managed, shards, topology_is_managed,
 };

@@ -148,11 +148,13 @@ async fn the_samples_of_the_proposal_get_only_expected_defaults() {
         "/cells/multiGatewayImage": defaults::MULTIGRES_IMAGE, "/databases/images": images(),
         "/databases/postgresql": sizing(), "/networkPolicy": {"enabled": true}, "/backup": backups(),
         "/workloadRevision": revision::NEWEST, "/databases/defaultDatabase": "production_db",
+        "/databases/backupVolumeSize": "1334Gi",
     });
     let proposal = json!({
         "/databases/images": images(), "/databases/postgresql": sizing(),
         "/networkPolicy": {"enabled": true}, "/backup": backups(),
         "/workloadRevision": revision::NEWEST, "/databases/defaultDatabase": "users_db",
+        "/databases/backupVolumeSize": "267Gi",
     });
     for (sample, expected) in [(PROPOSAL, proposal), (TABLE_GROUPS, sharded)] {
         let mut cluster: Value = serde_saphyr::from_str(&own(sample, &namespace.name)).unwrap();

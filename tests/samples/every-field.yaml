@@ -55,10 +55,11 @@ spec:
       keyPrefix: multigres
       credentialsSecretRef: {name: s3-credentials}
       caSecretRef: {name: s3-ca}
+      insecureSkipVerify: false
     schedules: &schedules
       - {name: nightly, type: full, cron: "0 2 * * *", timeZone: Europe/Berlin}
       - {name: hourly, type: incremental, cron: "15 * * * *"}
-    retention: &retention {full: 14, differential: 7}
+    retention: &retention {full: 14, differential: 7, days: 30}
     drill: &drill {cron: "0 5 * * 0", timeZone: UTC}
   observability:
     metrics: true
@@ -98,6 +99,7 @@ spec:
               resources: *resources
   databases:
     defaultDatabase: short
+    backupVolumeSize: 3Ti
     images:
       postgres: example.com/shared/postgres:17.5
       pgctld: example.com/shared/pgctld:v1
@@ -127,6 +129,7 @@ spec:
                 keyPrefix: multigres
                 credentialsSecretRef: {name: former-credentials}
                 caSecretRef: {name: former-ca}
+                insecureSkipVerify: false
             target: {time: "2026-11-30T14:03:00Z"}
           postgresql:
             sizing: None
@@ -183,6 +186,7 @@ spec:
               endpoint: https://own.example.com
               keyPrefix: full
               caSecretRef: {name: own-ca}
+              insecureSkipVerify: false
             schedules: *schedules
             retention: *retention
             drill: *drill

@@ -6,6 +6,7 @@
 //! applied by the controllers, and are visible in the children.
 
 mod additions;
+mod backup_volume;
 mod default_database;
 #[cfg(test)]
 mod tests;
@@ -14,6 +15,7 @@ use json_patch::Patch;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{default_values, image_name, is_managed};
 use multigres_crds::{defaults, labels, revision};
+use serde_json::Value;
 
 use self::additions::Additions;
 use crate::document::object::Object;
@@ -127,6 +129,20 @@ fn databases(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
     if let Some(sized) = if is_map(old, "databases") { before(old, &sizing) } else { Some("Auto") } {
         additions.set(&sizing, sized);
     }
+    // Only a new cluster gets a size, because not every existing volume can grow.
+    let size = if old.is_null() {
+        backup_volume::choose(spec).map(Value::from)
+    } else {
+        stored_value(old, &backup_volume::PATH)
+    };
+    if let Some(size) = size {
+        additions.set(&backup_volume::PATH, size);
+    }
+}
+
+/// The value that the previous spec had at this path.
+fn stored_value(old: Json<'_>, path: &[&str]) -> Option<Value> {
+    old.at(path).filter(|value| !value.is_null())?.value().ok()
 }
 
 /// The text that the previous spec had at this path.
@@ -157,7 +173,7 @@ fn backups(additions: &mut Additions<'_>, old: Json<'_>) {
         return;
     }
     for path in [&schedules[..], &full] {
-        if let Some(kept) = old.at(path).filter(|kept| !kept.is_null()).and_then(|kept| kept.value().ok()) {
+        if let Some(kept) = stored_value(old, path) {
             additions.set(path, kept);
         }
     }

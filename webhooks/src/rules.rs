@@ -7,6 +7,7 @@
 mod adoption;
 mod ambiguous_ranges;
 mod availability;
+pub(crate) mod backup_sizes;
 mod backups;
 pub mod child_protection;
 mod conflicts;
@@ -211,7 +212,7 @@ pub const WARNINGS: &[Rule] = &[
     ambiguous_ranges::W32,
     internal_tls::W30,
     observability::W29,
-    backups::W11,
+    backup_sizes::W11,
     backups::W27,
     storage::W13,
     storage::W15,

@@ -3,15 +3,20 @@
 use std::sync::LazyLock;
 
 use super::default_values;
-use crate::v1alpha1::{Backup, DatabaseTemplateSpec, FilesystemBackup, MultigresClusterSpec};
+use crate::v1alpha1::{
+    Backup, DatabaseTemplateSpec, FilesystemBackup, MultigresClusterSpec, VolumeClaimTemplate,
+};
 
 /// The backup settings of a database. The location is inherited as a whole, and schedules, retention and drill
 /// separately.
 pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Backup {
-    let location = backup_location(spec, database);
+    let (filesystem, s3) = match configured_backup_location(spec, database) {
+        Some(location) => (location.filesystem.clone(), location.s3.clone()),
+        None => (Some(FilesystemBackup { volume_claim_template: default_backup_volume(spec) }), None),
+    };
     Backup {
-        filesystem: location.filesystem.clone(),
-        s3: location.s3.clone(),
+        filesystem,
+        s3,
         schedules: backup_setting(spec, database, |backup| backup.schedules.as_ref()).cloned(),
         retention: backup_setting(spec, database, |backup| backup.retention.as_ref()).copied(),
         drill: backup_setting(spec, database, |backup| backup.drill.as_ref()).cloned(),
@@ -19,6 +24,7 @@ pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> B
 }
 
 /// The settings that contain the location of a database's backups: its own, those of all databases, or the default.
+/// For the size of the default, see [`default_backup_volume`].
 pub fn backup_location<'a>(spec: &'a MultigresClusterSpec, database: &'a DatabaseTemplateSpec) -> &'a Backup {
     configured_backup_location(spec, database).unwrap_or(default_backup())
 }
@@ -50,6 +56,15 @@ pub fn default_backup() -> &'static Backup {
     &DEFAULT
 }
 
+/// The backup volume of each shard whose database has no location, with the size that it has in this cluster.
+pub fn default_backup_volume(spec: &MultigresClusterSpec) -> VolumeClaimTemplate {
+    let mut volume = default_values::backup_volume();
+    if let Some(size) = spec.databases.as_ref().and_then(|databases| databases.backup_volume_size.as_ref()) {
+        volume.resources.requests.storage = Some(size.clone());
+    }
+    volume
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
@@ -66,6 +81,18 @@ mod tests {
 
     fn bucket(name: &str) -> Value {
         json!({"bucket": name, "region": "r"})
+    }
+
+    #[test]
+    fn the_size_of_the_cluster_applies_only_to_the_default_volume() {
+        let databases = json!({"backupVolumeSize": "27Gi"});
+        let spec = json!({"globalTopoServer": {"rootPath": "/m"}, "cells": {}, "databases": databases});
+        let spec: MultigresClusterSpec = serde_json::from_value(spec).unwrap();
+        for (own, expected) in [(json!(null), "27Gi"), (json!(default_backup()), "10Gi")] {
+            let database: DatabaseTemplateSpec = serde_json::from_value(json!({"backup": own})).unwrap();
+            let volume = backup(&spec, &database).filesystem.unwrap().volume_claim_template;
+            assert_eq!(volume.resources.requests.storage, Some(expected.into()));
+        }
     }
 
     #[test]

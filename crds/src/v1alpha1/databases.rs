@@ -12,6 +12,7 @@ use super::primaries::PrimaryPreference;
 use super::unit::UnitGateway;
 use super::volumes::VolumeClaimTemplate;
 use crate::ShortString;
+use crate::quantity::Quantity;
 
 /// The databases of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -32,6 +33,10 @@ pub struct DatabasesSection {
     /// Configuration of PostgreSQL in every database, except for what a database sets itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postgresql: Option<PostgresqlSettings>,
+    /// Size of each shard's backup volume, in databases without `backup.filesystem` or `backup.s3`. It may grow, never
+    /// shrink. Default: 10Gi. A new cluster gets more if its largest data volume and its retention need it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup_volume_size: Option<Quantity>,
     /// One template per database.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]

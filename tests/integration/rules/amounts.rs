@@ -350,6 +350,15 @@ pub const CASES: &[Case] = &[
             ("Forbidden", "spec.databases.templates[0].spec.backup.s3", "filesystem is set too"),
         ],
     ),
+    (
+        "C21",
+        |c| {
+            c["spec"]["backup"] = s3(&json!("https://s3.example.com"), "a");
+            c["spec"]["backup"]["s3"]["caSecretRef"] = json!({"name": "ca"});
+            c["spec"]["backup"]["s3"]["insecureSkipVerify"] = json!(true);
+        },
+        &[("Forbidden", "spec.backup.s3.insecureSkipVerify", "caSecretRef would have no effect")],
+    ),
 ];
 
 fn s3(endpoint: &Value, key_prefix: &str) -> Value {

@@ -270,6 +270,7 @@ pub const CASES: &[Stored] = &[
                 "U11",
                 |c| {
                     database(c, 0)["spec"]["durabilityPolicy"] = json!("MULTI_CELL_AT_LEAST_2");
+                    c["spec"]["workloadRevision"] = json!(5);
                     c["spec"]["backup"] = json!({"s3": {"bucket": "b", "region": "r"}});
                 },
                 &[

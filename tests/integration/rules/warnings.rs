@@ -66,9 +66,9 @@ pub const CREATED: &[Warned] = &[
         "W21",
         |c| {
             let source = json!({"repository": {"claim": {"name": "former"}}, "cluster": "former"});
-            database(c, 0)["spec"]["restoreFrom"] = source;
+            database(c, 1)["spec"]["restoreFrom"] = source;
         },
-        "\"short\": restored from the newest backup and all WAL; the source is only read",
+        "\"full\": restored from the newest backup and all WAL; the source is only read",
         nothing,
     ),
     (
@@ -252,14 +252,32 @@ pub const CREATED: &[Warned] = &[
     (
         "W11",
         nothing,
-        "no spec.backup: each shard needs a 10Gi ReadWriteMany volume of the default StorageClass",
+        "no spec.backup: each shard needs a 27Gi ReadWriteMany volume of the default StorageClass",
         backed_up,
     ),
     (
+        "W11",
+        |c| c["spec"]["databases"]["backupVolumeSize"] = json!("1Gi"),
+        "1Gi is too small for 7 full backups; set databases.backupVolumeSize to 27Gi",
+        nothing,
+    ),
+    (
         "W27",
+        |c| {
+            stored_at(c, "https://s3.example.com");
+            c["spec"]["backup"]["s3"]["insecureSkipVerify"] = json!(true);
+        },
+        "backups: any certificate of \"https://s3.example.com\" is accepted",
         |c| stored_at(c, "https://s3.example.com"),
+    ),
+    (
+        "W27",
+        |c| {
+            stored_at(c, "https://s3.example.com");
+            c["spec"]["workloadRevision"] = json!(5);
+        },
         "backups: the certificate of \"https://s3.example.com\" is not verified, and its URLs have the bucket in the path",
-        |c| stored_at(c, "http://s3.example.com"),
+        |c| stored_at(c, "https://s3.example.com"),
     ),
     (
         "W27",
@@ -373,6 +391,12 @@ pub const CHANGED: &[Warned] = &[
         "W16",
         |c| c["spec"]["paused"] = json!(false),
         "unpausing creates 10 objects, such as MultiAdmin \"sound-admin\"",
+        |c| c["spec"]["deletionProtection"] = json!(true),
+    ),
+    (
+        "U11",
+        |c| stored_at(c, "https://s3.example.com"),
+        "keep the former location and its keys until BackedUp is True again",
         |c| c["spec"]["deletionProtection"] = json!(true),
     ),
     (

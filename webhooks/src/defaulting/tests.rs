@@ -69,6 +69,7 @@ fn the_sample_gets_only_defaults_that_it_lacks() {
     });
     let revision = revision::NEWEST;
     let expected = json!({
+        "/spec/databases/backupVolumeSize": "267Gi",
         "/spec/databases/defaultDatabase": "users_db",
         "/spec/databases/images": images,
         "/spec/databases/postgresql": {"sizing": "Auto"},

@@ -6,11 +6,11 @@ use std::collections::{BTreeSet, HashMap};
 use multigres_crds::defaults;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{
-    CellEtcd, Origin, PoolSource, TableGroupSource, cell_etcds, default_database, section_is_managed,
+    CellEtcd, Origin, PoolSource, TableGroupSource, cell_etcds, configured_backup_location, default_backup_volume, default_database, section_is_managed,
     table_groups,
 };
 use multigres_crds::v1alpha1::{
-    CellTemplate, DatabaseTemplate, MultigresCluster, MultigresClusterSpec, Pool, ShortPool, TableGroup,
+    CellTemplate, DatabaseTemplate, MultigresCluster, MultigresClusterSpec, Pool, ShortPool, TableGroup, DatabaseTemplateSpec, VolumeClaimTemplate,
 };
 
 use crate::document::path::{FieldPath, Path, PathSet};
@@ -41,6 +41,7 @@ pub struct View<'a> {
     pub databases: Vec<Database<'a>>,
     unknown: &'a PathSet,
     footprint: OnceCell<Footprint>,
+    default_backup_volume: OnceCell<VolumeClaimTemplate>,
 }
 
 /// A database and its table groups.
@@ -66,6 +67,7 @@ impl<'a> View<'a> {
             databases: templates.enumerate().map(database).collect(),
             unknown,
             footprint: OnceCell::new(),
+            default_backup_volume: OnceCell::new(),
         }
     }
 
@@ -82,6 +84,19 @@ impl<'a> View<'a> {
     /// The cluster's footprint.
     pub(crate) fn footprint(&self) -> &Footprint {
         self.footprint.get_or_init(|| Footprint::of(self.cluster))
+    }
+
+    /// The backup volume of databases without a location.
+    pub(crate) fn default_backup_volume(&self) -> &VolumeClaimTemplate {
+        self.default_backup_volume.get_or_init(|| default_backup_volume(self.spec()))
+    }
+
+    /// The backup volume of each shard of a database. None if it uses a bucket.
+    pub(crate) fn backup_volume<'v>(&'v self, database: &'v DatabaseTemplateSpec) -> Option<&'v VolumeClaimTemplate> {
+        match configured_backup_location(self.spec(), database) {
+            Some(location) => Some(&location.filesystem.as_ref()?.volume_claim_template),
+            None => Some(self.default_backup_volume()),
+        }
     }
 
     /// True if all values at a path are known.

@@ -4,22 +4,27 @@ mod bucket;
 
 use std::collections::BTreeSet;
 
-use multigres_crds::defaults;
-use multigres_crds::resolve::{backup_location, configured_backup_location};
-use multigres_crds::v1alpha1::{Backup, DurabilityPolicy};
+use multigres_crds::resolve::backup_location;
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::{Backup, DurabilityPolicy, S3Backup};
 
 use self::bucket::check_bucket;
 use crate::document::path::{FieldPath, Path};
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
-use crate::engine::view::{Database, View};
-use crate::report::{Reason, quote, shorten};
+use crate::engine::view::View;
+use crate::report::{Reason, and_more, quote, shorten};
 use crate::rules::volumes::manages_databases;
 
 const BACKUP: Path<'static> = Path::new("spec.backup");
 /// Maximum length of an endpoint in a warning.
 const MAX_ENDPOINT: usize = 32;
+/// What happens after the location has changed, and what the user must do.
+const MOVE_STEPS: [&str; 2] = [
+    "instances restart, then a full backup is taken; keep the former location and its keys until BackedUp is True again",
+    "former backups are neither copied nor deleted; after the move, restore them with restoreFrom.repository",
+];
 
 rule!(
     /// Backups have one location: a volume, or an S3 bucket with its region. The names are valid in S3.
@@ -43,13 +48,16 @@ fn one_place(path: &Path<'_>, backup: &Backup, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// Durability policy and backup location cannot change, since Multigres reads them only when a shard is bootstrapped.
+    /// The durability policy cannot change, since Multigres reads it only when a shard is bootstrapped. The location of
+    /// backups can change from `workloadRevision` 6 on.
     U11 = cluster: bootstrap_stays, child: backups_stay
 );
 
 fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let managed = manages_databases(&cx.new);
     let Some(old) = cx.old.as_ref().filter(|old| managed && manages_databases(old)) else { return };
+    let can_move = has(old, Feature::MovableRepository) && has(&cx.new, Feature::MovableRepository);
+    let mut moves: Vec<(String, String)> = Vec::new();
     cx.new.each_kept_database(old, |path, database, before| {
         let (new, before) = (&database.template.spec, &before.template.spec);
         let spec = path.field("spec");
@@ -66,9 +74,17 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let path = if own { FieldPath::from(&spec.field("backup")) } else { FieldPath::from(&BACKUP) };
         if knows_backup(old, &spec) && knows_backup(&cx.new, &spec) {
             let (is, was) = (backup_location(cx.new.spec(), new), backup_location(old.spec(), before));
-            stays(path, &ComparedLocation::of(is), &ComparedLocation::of(was), report);
+            let target = check_move(path, is, was, can_move, report);
+            moves.extend(target.map(|target| (quote(&database.template.name), target)));
         }
     });
+    if let Some((name, target)) = moves.first() {
+        tell_steps(&format!("{name}{}", and_more(moves.len() - 1)), target, report);
+    }
+}
+
+fn has(view: &View<'_>, feature: Feature) -> bool {
+    feature.is_in(view.spec().workload_revision)
 }
 
 fn knows_backup(view: &View<'_>, database: &Path<'_>) -> bool {
@@ -80,21 +96,35 @@ fn backups_stay(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(before) = old.spec
         && old.knows(&BACKUP)
     {
-        stays(
-            FieldPath::from(&BACKUP),
-            &ComparedLocation::of(&new.backup),
-            &ComparedLocation::of(&before.backup),
-            report,
-        );
+        let can_move = before.pods.has(Feature::MovableRepository) && new.pods.has(Feature::MovableRepository);
+        if let Some(target) = check_move(FieldPath::from(&BACKUP), &new.backup, &before.backup, can_move, report) {
+            tell_steps(&quote(&new.database), &target, report);
+        }
     }
 }
 
-fn stays(path: FieldPath, new: &ComparedLocation<'_>, old: &ComparedLocation<'_>, report: &mut Reporter<'_>) {
-    if new != old {
-        let message = format!(
-            "backups cannot move from {old} to {new}: Multigres reads the location only when a shard is bootstrapped; keep the old one"
-        );
-        report.error(path, Reason::Forbidden, new, message);
+/// Refuses another location unless backups can move. Returns the new one if they do.
+fn check_move(path: FieldPath, new: &Backup, old: &Backup, can_move: bool, report: &mut Reporter<'_>) -> Option<String> {
+    let (new, old) = (ComparedLocation::of(new), ComparedLocation::of(old));
+    if new == old {
+        return None;
+    }
+    if can_move {
+        return Some(new.to_string());
+    }
+    let message = format!(
+        "backups cannot move from {old} to {new} in this revision; set workloadRevision to {} first, wait for the \
+         rollout, and then change the location",
+        Feature::MovableRepository.since()
+    );
+    report.error(path, Reason::Forbidden, new, message);
+    None
+}
+
+fn tell_steps(databases: &str, target: &str, report: &mut Reporter<'_>) {
+    report.warn(format!("backups of {databases} move to {target}, which must have none of them yet"));
+    for step in MOVE_STEPS {
+        report.warn(step);
     }
 }
 
@@ -132,58 +162,85 @@ impl std::fmt::Display for ComparedLocation<'_> {
 }
 
 rule!(
-    /// Without a location for backups, every shard needs a shared volume of the default StorageClass.
-    W11 = cluster: default_backup
-);
-
-fn default_backup(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let spec = cx.new.spec();
-    let is_defaulted =
-        |database: &Database<'_>| configured_backup_location(spec, &database.template.spec).is_none();
-    if manages_databases(&cx.new) && cx.new.databases.iter().any(is_defaulted) {
-        report.warn(format!(
-            "no spec.backup: each shard needs a {} ReadWriteMany volume of the default StorageClass",
-            defaults::BACKUP_STORAGE
-        ));
-    }
-}
-
-rule!(
-    /// The certificate of an S3 service with an `endpoint` is not verified, and `http://` needs pgBackRest 2.58.
+    /// The certificate of an S3 service with an `endpoint` is not verified before `workloadRevision` 6, or with
+    /// `insecureSkipVerify`. `http://` needs pgBackRest 2.58.
     W27 = cluster: own_endpoints
 );
 
+/// Protection of the connections to an endpoint.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Protection {
+    Unencrypted,
+    /// The revision verifies no certificate.
+    Unverified,
+    Skipped,
+    PublicAuthority,
+    OwnAuthority,
+}
+
 fn own_endpoints(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let before = cx.old.as_ref().map(endpoints).unwrap_or_default();
-    for endpoint in endpoints(&cx.new).difference(&before) {
+    for &(endpoint, protection) in endpoints(&cx.new).difference(&before) {
         let name = quote(&shorten(endpoint, MAX_ENDPOINT));
-        report.warn(if endpoint.starts_with("http://") {
-            format!("backups go to {name} unencrypted, which needs pgBackRest 2.58 or later")
-        } else {
-            format!(
+        report.warn(match protection {
+            Protection::Unencrypted => {
+                format!("backups go to {name} unencrypted, which needs pgBackRest 2.58 or later")
+            }
+            Protection::Unverified => format!(
                 "backups: the certificate of {name} is not verified, and its URLs have the bucket in the path"
-            )
+            ),
+            Protection::Skipped => format!(
+                "backups: any certificate of {name} is accepted; replace insecureSkipVerify with caSecretRef"
+            ),
+            Protection::PublicAuthority if before.contains(&(endpoint, Protection::Unverified)) => format!(
+                "backups: the certificate of {name} will be verified; a private authority needs caSecretRef"
+            ),
+            Protection::PublicAuthority | Protection::OwnAuthority => continue,
         });
     }
 }
 
 /// The endpoints at which the databases of a cluster have their backups.
-fn endpoints<'a>(view: &View<'a>) -> BTreeSet<&'a str> {
+fn endpoints<'a>(view: &View<'a>) -> BTreeSet<(&'a str, Protection)> {
     if !manages_databases(view) {
         return BTreeSet::new();
     }
+    let verifies = has(view, Feature::VerifiedBuckets);
     let locations =
         view.databases.iter().map(|database| backup_location(view.spec(), &database.template.spec));
-    locations.filter_map(|backup| backup.s3.as_ref()?.endpoint.as_deref()).collect()
+    locations.filter_map(|backup| endpoint_of(backup.s3.as_ref()?, verifies)).collect()
+}
+
+/// The endpoint of a bucket and its protection. None for a verified bucket of AWS.
+fn endpoint_of(s3: &S3Backup, verifies: bool) -> Option<(&str, Protection)> {
+    let skips = verifies && s3.insecure_skip_verify == Some(true);
+    let endpoint = s3.endpoint.as_deref().or(skips.then_some("amazonaws.com"))?;
+    let protection = if endpoint.starts_with("http://") {
+        Protection::Unencrypted
+    } else if !verifies {
+        Protection::Unverified
+    } else if skips {
+        Protection::Skipped
+    } else if s3.ca_secret_ref.is_some() {
+        Protection::OwnAuthority
+    } else {
+        Protection::PublicAuthority
+    };
+    Some((endpoint, protection))
 }
 
 #[cfg(test)]
 mod tests {
+    use multigres_crds::kind::ChildKind;
+    use multigres_crds::v1alpha1::MultiShard;
     use serde_json::{Value, json};
 
-    use crate::engine::testing::{create, update};
+    use super::MOVE_STEPS;
+    use crate::engine::testing::{create, found_in_child, update};
+    use crate::knowledge::lookup::Offline;
+    use crate::testing::reviews::children;
     use crate::report::Report;
-    use crate::testing::{Edit, SHORT, edit, volume};
+    use crate::testing::{Edit, SHORT, edit, edited, small, volume};
 
     fn s3(field: &str, value: Value) -> Value {
         let mut backup = json!({"s3": {"bucket": "b", "region": "r"}});
@@ -326,18 +383,64 @@ mod tests {
         );
     }
 
+    fn revision(revision: i32) -> Vec<Edit> {
+        vec![edit("/spec", "/workloadRevision", json!(revision))]
+    }
+
     #[test]
-    fn the_default_backup_volume_causes_a_warning() {
-        let warned: &[&str] =
-            &["no spec.backup: each shard needs a 10Gi ReadWriteMany volume of the default StorageClass"];
-        let s3 = || json!({"s3": {"bucket": "b", "region": "r"}});
-        create(
-            "W11",
+    fn backups_move_from_revision_6_on() {
+        let bucket = |prefix: &str| own(s3("keyPrefix", json!(prefix)));
+        let shard = |cluster: &Value| {
+            let shards = children(ChildKind::MultiShard, &serde_json::from_value(cluster.clone()).unwrap());
+            shards.into_iter().find(|shard| shard["spec"]["database"] == "short").unwrap()
+        };
+        assert!(MOVE_STEPS.iter().all(|step| step.len() <= Report::MAX_WARNING));
+        for (before, edits, target) in [
+            (revision(6), bucket("a"), Some("\"b/a\" in \"r\"")),
+            ([revision(6), bucket("a")].concat(), bucket("c"), Some("\"b/c\" in \"r\"")),
+            ([revision(6), bucket("a")].concat(), own(json!(null)), Some("a volume")),
+            (revision(5), [revision(6), bucket("a")].concat(), None),
+            (revision(6), [revision(5), bucket("a")].concat(), None),
+        ] {
+            let told = target.map(|to| format!("backups of \"short\" move to {to}, which must have none of them yet"));
+            let expected = |refusal: &'static str| match &told {
+                Some(told) => vec![told.as_str(), MOVE_STEPS[0], MOVE_STEPS[1]],
+                None => vec![refusal],
+            };
+            let old = edited(small(), &before);
+            let new = shard(&edited(old.clone(), &edits));
+            let found = found_in_child::<MultiShard>("U11", &new, Some(&shard(&old)), &Offline);
+            assert_eq!(found, expected("Forbidden spec.backup"), "{edits:?}");
+            let of_cluster = expected("Forbidden spec.databases.templates[0].spec.backup");
+            update("U11", &[(before, edits, of_cluster.as_slice())]);
+        }
+    }
+
+    #[test]
+    fn certificates_are_verified_from_revision_6_on() {
+        let at = |number: i32| [revision(number), shared(s3("endpoint", json!("https://s3")))].concat();
+        let skip = |skip: bool| vec![edit("/spec/backup/s3", "/insecureSkipVerify", json!(skip))];
+        let authority = || vec![edit("/spec/backup/s3", "/caSecretRef", json!({"name": "ca"}))];
+        let skipped = "backups: any certificate of \"https://s3\" is accepted; replace insecureSkipVerify with caSecretRef";
+        let verified = "backups: the certificate of \"https://s3\" will be verified; a private authority needs caSecretRef";
+        create("W27", &[(at(6), &[]), ([at(6), skip(true)].concat(), &[skipped])]);
+        update(
+            "W27",
             &[
-                (vec![], warned),
-                (vec![edit(SHORT, "/spec/backup", s3())], warned),
-                (vec![edit("/spec", "/backup", s3())], &[]),
-                (vec![edit("/spec", "/databases", json!(null))], &[]),
+                (at(5), revision(6), &[verified]),
+                (at(5), [revision(6), authority()].concat(), &[]),
+                (at(5), [revision(6), skip(true)].concat(), &[skipped]),
+                (at(6), skip(true), &[skipped]),
+                (shared(s3("endpoint", json!("http://s3"))), revision(6), &[]),
+                (shared(s3("keyPrefix", json!("a"))), revision(6), &[]),
+            ],
+        );
+        create(
+            "C21",
+            &[
+                ([at(6), skip(true)].concat(), &[]),
+                ([at(6), skip(false), authority()].concat(), &[]),
+                ([at(6), skip(true), authority()].concat(), &["Forbidden spec.backup.s3.insecureSkipVerify"]),
             ],
         );
     }

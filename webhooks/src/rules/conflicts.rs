@@ -274,6 +274,17 @@ mod tests {
     }
 
     #[test]
+    fn backups_must_not_move_to_the_location_of_another_cluster() {
+        let at = |bucket: &str| {
+            let backup = json!({"s3": {"bucket": bucket, "region": "r"}});
+            vec![edit("/spec", "/workloadRevision", json!(6)), edit("/spec", "/backup", backup)]
+        };
+        let (old, new) = (cluster("ns", "c", &at("a")), cluster("ns", "c", &at("b")));
+        let others = Others::with("other", "c", &at("b"));
+        assert_eq!(found("C30", &new, Some(&old), &others), ["Duplicate spec.backup.s3"]);
+    }
+
+    #[test]
     fn clusters_must_not_share_a_backup_location() {
         let s3 = |prefix: &str| json!({"s3": {"bucket": "b", "region": "r", "keyPrefix": prefix}});
         let shared = |prefix: &str| vec![edit("/spec", "/backup", s3(prefix))];

@@ -217,7 +217,8 @@ fn holds_the_last(backup: &MultigresBackup, lookup: &dyn Lookup) -> bool {
     // If the retention has already removed the data, deleting the record loses nothing.
     let ended = backup.status.as_ref().and_then(|status| status.completion_time.as_ref());
     let oldest = said.and_then(|backups| backups.full.last());
-    let is_gone = ended.zip(oldest).is_some_and(|(ended, oldest)| ended < oldest);
+    // The status rounds the end of a backup up to the next second.
+    let is_gone = ended.zip(oldest).is_some_and(|(ended, oldest)| ended.0.as_second() + 1 < oldest.0.as_second());
     stays && !is_gone && said.map_or_else(others, |backups| backups.full.len()) <= 1
 }
 
@@ -331,6 +332,7 @@ mod tests {
         let found = |new: &Value, old: Option<&Value>| found_in_backup("B07", new, old, &there);
         let plain = backup("b", json!({}));
         assert!(found(&plain, None).is_empty());
+        assert!(found(&backup("b", json!({"newRepository": true})), None).is_empty());
         // An absent field equals its default.
         assert!(found(&backup("b", json!({"type": "full"})), Some(&plain)).is_empty());
         assert_eq!(found(&backup("b", json!({"type": "incremental"})), Some(&plain)), ["Invalid spec"]);
@@ -347,7 +349,7 @@ mod tests {
         let expires = || backup("b", json!({"reclaimPolicy": "Expire"}));
         let full = ended(&expires(), "Complete");
         let known = |backups: i32| {
-            let ends: Vec<&str> = (0..backups).map(|_| "2026-11-30T02:00:00Z").collect();
+            let ends: Vec<&str> = (0..backups).map(|_| "2026-11-30T02:00:01Z").collect();
             edit("", "/status", json!({"databases": {"short": {"backup": {"count": backups, "full": ends}}}}))
         };
         let later = json!({"count": 1, "full": ["2026-12-01T02:00:00Z"]});

@@ -15,7 +15,7 @@ use multigres_crds::v1alpha1::{
     ShardBackup,
 };
 
-use self::range::{Unreachable, begin_of, position, unreachable};
+use self::range::{Unreachable, begin_of, last_moment, position, unreachable};
 use crate::document::path::Path;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
@@ -82,7 +82,7 @@ fn each_restore(cx: &ClusterContext<'_>, mut f: impl FnMut(&Path<'_>, &Restore<'
         let DatabaseTemplate { name, spec } = database.template;
         let Some(from) = spec.restore_from.as_deref() else { return };
         let path = path.field("spec.restoreFrom");
-        if cx.old.as_ref().is_some_and(|old| has_data(old, name)) || !cx.new.knows(&path) {
+        if cx.old.as_ref().is_some_and(|old| has_data(old, name)) || !cx.new.knows(&path) || shards::all_have_volumes(cx, database) {
             return;
         }
         let source = from.source(own, name);
@@ -193,8 +193,12 @@ fn source_is_there(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             }
             shards::match_the_source(path, restore, report);
         }
-        let Some(target) = &restore.from.target else { return };
-        for Unreachable { field, value, message } in unreachable(cx, restore, target) {
+        let target = restore.from.target.clone().unwrap_or_default();
+        if let Some(end) = last_moment(restore).filter(|_| target == RestoreTarget::default()) {
+            let name = quote(&restore.database.template.name);
+            report.warn(format!("{name}: its source can be restored only up to {end}; set restoreFrom.target.time"));
+        }
+        for Unreachable { field, value, message } in unreachable(cx, restore, &target) {
             report.error(&path.field(field), Reason::Invalid, value, message);
         }
     });

@@ -23,6 +23,7 @@ use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::{Database, View};
 use crate::knowledge::lookup::Known;
 use crate::report::{Reason, and_more, quote};
+use crate::rules::backup_sizes::kept_full_backups;
 use crate::rules::volumes::manages_databases;
 
 rule!(
@@ -107,7 +108,7 @@ fn minutes(duration: SignedDuration) -> String {
 }
 
 /// The schedules of a database, either its own or inherited.
-fn schedules<'a>(view: &View<'a>, database: &Database<'a>) -> &'a [BackupSchedule] {
+pub(super) fn schedules<'a>(view: &View<'a>, database: &Database<'a>) -> &'a [BackupSchedule] {
     let written = backup_setting(view.spec(), &database.template.spec, |backup| backup.schedules.as_ref());
     written.map_or(&[], Vec::as_slice)
 }
@@ -122,24 +123,44 @@ fn fewer_are_kept(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let Some(status) = &old.cluster.status else { return };
     cx.new.each_kept_database(old, |_, database, before| {
         let name = &database.template.name;
-        let (is, was) = (kept(&cx.new, database), kept(old, before));
-        let backups = status.databases.get(name).and_then(|status| status.backup.as_ref());
-        if let Some(loss) = backups.filter(|_| is < was).and_then(|backups| loss(backups, is)) {
+        let Some(backups) = status.databases.get(name).and_then(|status| status.backup.as_ref()) else { return };
+        let now = match (cx.lookup.now(), backups.full.first()) {
+            (Known::Yes(now), _) | (Known::NotYet, Some(&Time(now))) => now,
+            (Known::NotYet, None) => return,
+        };
+        let is = kept_of(backups, retention(&cx.new, database), now);
+        if is < kept_of(backups, retention(old, before), now)
+            && let Some(loss) = loss(backups, is)
+        {
             report.warn(format!("{}: {loss}", quote(name)));
         }
     });
 }
 
-/// Number of full backups that a database keeps.
-fn kept(view: &View<'_>, database: &Database<'_>) -> usize {
+/// The retention of a database, either its own or inherited.
+pub(super) fn retention(view: &View<'_>, database: &Database<'_>) -> BackupRetention {
     let written = backup_setting(view.spec(), &database.template.spec, |backup| backup.retention.as_ref());
-    usize::try_from(written.copied().unwrap_or_default().full()).unwrap_or_default()
+    written.copied().unwrap_or_default()
+}
+
+/// Number of full backups that are kept whatever their age is.
+fn kept(retention: BackupRetention) -> usize {
+    usize::try_from(retention.full()).unwrap_or_default()
+}
+
+/// Number of these full backups that may stay. `days` keeps those of its days, and the last one before them.
+fn kept_of(backups: &BackupStatus, retention: BackupRetention, now: Timestamp) -> usize {
+    let for_days = retention.days.map_or(0, |days| {
+        let period = SignedDuration::from_hours(24 * i64::from(days));
+        backups.full.iter().filter(|end| now.duration_since(end.0) < period).count() + 1
+    });
+    kept(retention).max(for_days)
 }
 
 /// Describes what is lost if only this many full backups are kept.
 fn loss(backups: &BackupStatus, kept: usize) -> Option<String> {
     let (all, Time(oldest_kept)) = (backups.full.len(), backups.full.get(kept.checked_sub(1)?)?);
-    let Time(oldest) = backups.earliest_recoverable.as_ref().or(backups.full.last())?;
+    let Time(oldest) = backups.full.last()?;
     let day = |time: &Timestamp| time.strftime("%-d %b").to_string();
     let moment = |time: &Timestamp| time.strftime("%-d %b %H:%M").to_string();
     let (was, is) = match (day(oldest), day(oldest_kept)) {
@@ -200,8 +221,7 @@ fn ignored_retentions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         return;
     }
     let is_ignored = |database: &&Database<'_>| {
-        let written = backup_setting(spec, &database.template.spec, |backup| backup.retention.as_ref());
-        written.copied().is_some_and(exceeds_multigres)
+        exceeds_multigres(schedules(&cx.new, database), retention(&cx.new, database))
     };
     if let Some(databases) = names_of(cx, is_ignored) {
         report.warn(ignored_retention_warning(&databases));
@@ -212,15 +232,15 @@ fn ignored_retention(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(shard) = cx.new.spec
         && shard.leads_database()
         && !shard.is_backed_up_by_standbys()
-        && exceeds_multigres(shard.backup.retention())
+        && exceeds_multigres(shard.backup.schedules(), shard.backup.retention())
     {
         report.warn(ignored_retention_warning(&quote(&shard.database)));
     }
 }
 
 /// True if more backups must be kept than Multigres keeps by itself.
-fn exceeds_multigres(retention: BackupRetention) -> bool {
-    retention.full() > FULL_BACKUPS || retention.differential() > DIFFERENTIAL_BACKUPS
+fn exceeds_multigres(schedules: &[BackupSchedule], retention: BackupRetention) -> bool {
+    kept_full_backups(schedules, retention) > i64::from(FULL_BACKUPS) || retention.differential() > DIFFERENTIAL_BACKUPS
 }
 
 fn ignored_retention_warning(databases: &str) -> String {
@@ -242,7 +262,7 @@ fn short_histories(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     }
     let (mut short, mut last) = (BTreeSet::new(), None);
     for database in &cx.new.databases {
-        let settings = (schedules(&cx.new, database), kept(&cx.new, database));
+        let settings = (schedules(&cx.new, database), retention(&cx.new, database));
         // Databases usually inherit the same settings, and parsing schedules takes longer than all other rules.
         let history = match last {
             Some((known, history)) if known == settings => history,
@@ -250,7 +270,7 @@ fn short_histories(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         };
         last = Some((settings, history));
         if let Some(history) = history {
-            short.insert((history, settings.1, database.template.name.as_str()));
+            short.insert((history, kept(settings.1), database.template.name.as_str()));
         }
     }
     if let Some((history, kept, name)) = short.first() {
@@ -261,10 +281,10 @@ fn short_histories(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 
 fn short_history_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let ChildSpec::MultiShard(shard) = cx.new.spec else { return };
-    let kept = usize::try_from(shard.backup.retention().full()).unwrap_or_default();
-    let history = short_history(shard.backup.schedules(), kept);
+    let retention = shard.backup.retention();
+    let history = short_history(shard.backup.schedules(), retention);
     if let Some(history) = history.filter(|_| shard.leads_database()) {
-        report.warn(short_history_warning(&quote(&shard.database), history, kept));
+        report.warn(short_history_warning(&quote(&shard.database), history, kept(retention)));
     }
 }
 
@@ -276,7 +296,11 @@ fn short_history_warning(databases: &str, history: SignedDuration, kept: usize) 
 }
 
 /// Time between a full backup and its removal, if it is less than a day.
-fn short_history(schedules: &[BackupSchedule], kept: usize) -> Option<SignedDuration> {
+fn short_history(schedules: &[BackupSchedule], retention: BackupRetention) -> Option<SignedDuration> {
+    if retention.days.is_some() {
+        return None;
+    }
+    let kept = kept(retention);
     let full: Vec<_> = schedules.iter().filter(|schedule| schedule.type_ == BackupType::Full).collect();
     // This is the case for nearly all clusters, and needs no parsing.
     if full.len() <= kept && full.iter().all(|schedule| is_daily(&schedule.cron)) {

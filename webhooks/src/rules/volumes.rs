@@ -4,13 +4,14 @@
 mod tests;
 
 use std::collections::{HashMap, HashSet};
+use std::ptr;
 
 use kube::api::ObjectMeta;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::labels::{self, Component, Labels};
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{
-    Origin, PoolSource, TableGroupSource, backup_location, default_backup, default_values,
+    Origin, PoolSource, TableGroupSource, default_backup, default_values,
     section_is_managed, topology_is_managed,
 };
 use multigres_crds::v1alpha1::{AccessMode, Backup, ShortPool, StringMap, VolumeClaimTemplate};
@@ -28,6 +29,7 @@ const ETCD: Path<'static> = Path::new("spec.globalTopoServer.managedSpec.dataVol
 const TOPOLOGY: Path<'static> = Path::new("spec.globalTopoServer");
 const DATABASES_MANAGED: Path<'static> = Path::new("spec.databases.managed");
 const BACKUP: Path<'static> = Path::new("spec.backup");
+const BACKUP_SIZE: Path<'static> = Path::new("spec.databases.backupVolumeSize");
 const BACKUP_CLAIM: &str = "filesystem.volumeClaimTemplate";
 /// The field of a pool with its volume claim.
 const CLAIM: &str = "dataVolumeClaimTemplate";
@@ -35,7 +37,7 @@ const STORAGE: &str = "resources.requests.storage";
 
 rule!(
     /// Every volume has an access mode and a size above zero.
-    C13 = { claim: check_claim, backup: backup_claim }, cluster: missing_claims
+    C13 = { claim: check_claim, backup: backup_claim }, cluster: claims_of_cluster
 );
 
 fn backup_claim(path: &Path<'_>, backup: &Backup, report: &mut Reporter<'_>) {
@@ -64,6 +66,10 @@ fn check_volume(path: &Path<'_>, claim: &VolumeClaimTemplate, usual: AccessMode,
         let message = "the volume has no size; use for example \"100Gi\"";
         return report.error(&storage, Reason::Required, "", message);
     };
+    check_storage(&storage, size, report);
+}
+
+fn check_storage(path: &Path<'_>, size: &Quantity, report: &mut Reporter<'_>) {
     let problem = match size.value() {
         None if size.0.is_empty() => {
             "is empty; set for example \"100Gi\", or leave the whole claim out if it has a default"
@@ -72,10 +78,14 @@ fn check_volume(path: &Path<'_>, claim: &VolumeClaimTemplate, usual: AccessMode,
         Some(bytes) if bytes.0 <= 0 => "is not a volume size; use more than 0",
         Some(_) => return,
     };
-    report.error(&storage, Reason::Invalid, &size.0, format!("{} {problem}", quote(&size.0)));
+    report.error(path, Reason::Invalid, &size.0, format!("{} {problem}", quote(&size.0)));
 }
 
-fn missing_claims(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+fn claims_of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    let databases = cx.new.spec().databases.as_ref();
+    if let Some(size) = databases.and_then(|databases| databases.backup_volume_size.as_ref()) {
+        check_storage(&BACKUP_SIZE, size, report);
+    }
     for (database, pool) in cx.new.pools() {
         let inherits = matches!(pool.origin, Origin::Replica { .. });
         let inherited = || database.entry_path(pool).field("primary").field(CLAIM);
@@ -97,14 +107,18 @@ rule!(
 );
 
 fn shrinking(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    each_kept_volume(cx, |kept| check_size(kept, report));
+    each_kept_volume(cx, |kept| {
+        let is_default = ptr::eq(kept.new.claim, cx.new.default_backup_volume());
+        check_size(kept, is_default.then_some(&BACKUP_SIZE), report);
+    });
 }
 
 fn shrinking_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    each_kept_volume_of_child(cx, |kept| check_size(kept, report));
+    each_kept_volume_of_child(cx, |kept| check_size(kept, None, report));
 }
 
-fn check_size(kept: &KeptVolume<'_>, report: &mut Reporter<'_>) {
+/// `field` is the path of the size, if it is not in a claim.
+fn check_size(kept: &KeptVolume<'_>, field: Option<&Path<'_>>, report: &mut Reporter<'_>) {
     let size = |volume: Volume<'_>| {
         let written = volume.claim.resources.requests.storage.as_ref()?;
         written.value().map(|bytes| (quote(&written.0), bytes))
@@ -122,7 +136,7 @@ fn check_size(kept: &KeptVolume<'_>, report: &mut Reporter<'_>) {
         let message = format!(
             "{new_text} is less than the current {old_text}, and a volume cannot shrink; use {old_text} or more"
         );
-        let path = (kept.path)().fields(STORAGE);
+        let path = field.map_or_else(|| (kept.path)().fields(STORAGE), FieldPath::from);
         report.error(path, Reason::Forbidden, format!("{old_text} {new_text}"), message);
     }
 }
@@ -403,8 +417,8 @@ impl Volumes for View<'_> {
             let path =
                 if own.is_some_and(Backup::has_location) { template.field("spec.backup") } else { BACKUP };
             let identity = VolumeIdentity::Backup { database: &database.template.name, shard: None };
-            if let Some(volume) = backup_volume(identity, backup_location(spec, &database.template.spec)) {
-                visit(&|| FieldPath::from(&path.field(BACKUP_CLAIM)), volume);
+            if let Some(claim) = self.backup_volume(&database.template.spec) {
+                visit(&|| FieldPath::from(&path.field(BACKUP_CLAIM)), Volume { identity, claim });
             }
         }
     }

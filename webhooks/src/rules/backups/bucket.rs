@@ -26,6 +26,10 @@ pub(super) fn check_bucket(path: &Path<'_>, s3: &S3Backup, report: &mut Reporter
         );
         report.error(&path.field("bucket"), Reason::Invalid, &s3.bucket, message);
     }
+    if s3.insecure_skip_verify == Some(true) && s3.ca_secret_ref.is_some() {
+        let message = "accepts any certificate, so caSecretRef would have no effect; keep one of the two";
+        report.error(&path.field("insecureSkipVerify"), Reason::Forbidden, true, message);
+    }
     let is_of_aws = s3.endpoint.is_none();
     if !s3.region.is_empty() && !is_region(&s3.region, is_of_aws) {
         let letters = if is_of_aws { "lowercase letters" } else { "letters" };

@@ -3,16 +3,16 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::civil::DateTime;
 use k8s_openapi::jiff::tz::TimeZone;
-use k8s_openapi::jiff::{SignedDuration, Timestamp};
-use multigres_crds::v1alpha1::{RestoreTarget, ShardBackup};
+use k8s_openapi::jiff::Timestamp;
+use multigres_crds::v1alpha1::{RecoverableRange, RestoreTarget, ShardBackup};
 
 use super::{Restore, records};
 use crate::engine::rule::ClusterContext;
 use crate::knowledge::lookup::Known;
 use crate::report::quote;
 
-/// Longest time between the start of a backup and the end of its verification. Multigres v0.1.0 limits both.
-const LONGEST_BACKUP: SignedDuration = SignedDuration::from_hours(1);
+/// Maximum number of full backups in a status, which lists the latest ones.
+const MOST_LISTED: usize = 100;
 
 /// A part of a target to which a source cannot be restored.
 pub(super) struct Unreachable {
@@ -30,7 +30,7 @@ pub(super) fn unreachable(
 ) -> Vec<Unreachable> {
     let now = cx.lookup.now();
     let time = target.time.as_ref().and_then(|time| {
-        let message = out_of_range(restore, time.0, time.0, &now)?;
+        let message = out_of_range(restore, time.0, &now)?;
         Some(Unreachable { field: "target.time", value: time.0.to_string(), message })
     });
     let lsn = target.lsn.as_ref().and_then(|lsn| {
@@ -45,35 +45,59 @@ pub(super) fn unreachable(
 }
 
 /// Explains why a source cannot be restored to a time. None if it can, or if this is unknown.
-fn out_of_range(
-    restore: &Restore<'_>,
-    first: Timestamp,
-    last: Timestamp,
-    now: &Known<Timestamp>,
-) -> Option<String> {
-    let earliest = restore.backups().and_then(|backups| backups.earliest_recoverable.as_ref());
-    let advice = earliest.map_or_else(
-        || "use an earlier one".to_owned(),
-        |earliest| format!("{} can be restored to any moment from {} to now", restore.name(), earliest.0),
-    );
-    if earliest.is_some_and(|earliest| last < earliest.0) {
-        return Some(format!("{first} is before the oldest backup that is kept; {advice}"));
+fn out_of_range(restore: &Restore<'_>, time: Timestamp, now: &Known<Timestamp>) -> Option<String> {
+    let ranges = ranges(restore);
+    let previous = ranges.iter().rfind(|range| range.from.0 <= time);
+    let next = ranges.iter().find(|range| range.from.0 > time);
+    let problem = match (previous, next) {
+        _ if is_future(time, now) => "in the future",
+        (None, None) => return None,
+        (Some(range), _) if range.until.as_ref().is_none_or(|until| time <= until.0) => return None,
+        (None, Some(_)) => "before the earliest moment that can be restored",
+        (Some(_), Some(_)) => "in a gap of the WAL archive",
+        (Some(_), None) => "after the last moment that can be restored",
+    };
+    let nearest: Vec<String> = previous.into_iter().chain(next).map(in_words).collect();
+    let advice = if nearest.is_empty() {
+        "use an earlier one".to_owned()
+    } else {
+        format!("{} can be restored to any moment {}", restore.name(), nearest.join(", or "))
+    };
+    Some(format!("{time} is {problem}; {advice}"))
+}
+
+/// The times to which a source can be restored, oldest first. An older operator wrote only `earliestRecoverable`.
+fn ranges(restore: &Restore<'_>) -> Vec<RecoverableRange> {
+    let Some(backups) = restore.backups() else { return Vec::new() };
+    match &backups.earliest_recoverable {
+        Some(from) if backups.recoverable.is_empty() => vec![RecoverableRange { from: from.clone(), until: None }],
+        _ => backups.recoverable.clone(),
     }
-    matches!(now, Known::Yes(now) if first > *now).then(|| format!("{first} is in the future; {advice}"))
+}
+
+fn in_words(range: &RecoverableRange) -> String {
+    let until = range.until.as_ref().map_or_else(|| "now".to_owned(), |until| until.0.to_string());
+    format!("from {} to {until}", range.from.0)
+}
+
+fn is_future(time: Timestamp, now: &Known<Timestamp>) -> bool {
+    matches!(now, Known::Yes(now) if time > *now)
+}
+
+/// The last time to which a source can be restored. None if it is the present, or unknown.
+pub(super) fn last_moment(restore: &Restore<'_>) -> Option<Timestamp> {
+    Some(restore.backups()?.recoverable.last()?.until.as_ref()?.0)
 }
 
 /// Explains why a source cannot be restored to a position. None if it can, or if this is unknown.
 fn before_first_backup(cx: &ClusterContext<'_>, restore: &Restore<'_>, lsn: &str) -> Option<String> {
     let target = position(lsn)?;
     let recorded = full_backups(cx, restore)?;
-    let kept = &restore.backups()?.full;
-    let is_kept =
-        |backup: &&ShardBackup| backup.completion_time.as_ref().is_some_and(|time| kept.contains(time));
     let end = |backup: &ShardBackup| {
         let lsn = backup.stop_lsn.clone()?;
         Some((position(&lsn)?, lsn))
     };
-    let ends: Option<Vec<(u64, String)>> = recorded.iter().filter(is_kept).map(end).collect();
+    let ends: Option<Vec<(u64, String)>> = recorded.iter().map(end).collect();
     let (_, earliest) = ends?.into_iter().min().filter(|(earliest, _)| target < *earliest)?;
     Some(format!(
         "{} is before the oldest backup that is kept; {} can be restored to any position from {earliest} on",
@@ -89,33 +113,48 @@ fn no_such_backup(
     id: &str,
     now: &Known<Timestamp>,
 ) -> Option<String> {
-    // A backup can be restored once it has ended, but its name contains its start.
-    let begin = begin_of(id)?;
-    let problem = out_of_range(restore, begin, begin.checked_add(LONGEST_BACKUP).unwrap_or(begin), now);
-    problem.or_else(|| {
-        let recorded = full_backups(cx, restore)?;
-        // The name of a backup that builds on another one begins with that of the full one.
-        let full = id.split('_').next()?;
-        let ids = || recorded.iter().filter_map(|backup| backup.backup_id.as_deref());
-        // A newer backup may not be recorded yet. Names sort by time.
+    if is_future(begin_of(id)?, now) {
+        return Some(format!("{} is in the future; use an earlier backup", quote(id)));
+    }
+    // The name of a backup that builds on another one begins with that of the full one. Names sort by time.
+    let full = id.split('_').next()?;
+    if let Some(kept) = full_backups(cx, restore) {
+        let ids = || kept.iter().filter_map(|backup| backup.backup_id.as_deref());
+        // A newer backup may not be recorded yet.
         let newest = ids().max().filter(|newest| full < *newest && !ids().any(|known| known == full))?;
         let (id, newest) = (quote(id), quote(newest));
-        Some(format!("{id} is not a backup of {}; its newest full one is {newest}", restore.name()))
+        return Some(format!("{id} is not a backup of {}; its newest full one is {newest}", restore.name()));
+    }
+    // A name has the start of a backup, and the status its end. So only a later backup proves that this one is gone.
+    let Time(oldest) = kept_ends(restore)?.last()?;
+    let is_proof = |backup: &ShardBackup| {
+        backup.backup_id.as_deref() > Some(full) && backup.completion_time.as_ref().is_some_and(|end| end.0 <= *oldest)
+    };
+    recorded_full_backups(cx, restore)?.iter().any(is_proof).then(|| {
+        format!("{} is before the oldest backup that is kept; use one that ended at {oldest} or later", quote(id))
     })
 }
 
-/// The full backups of a source according to its MultigresBackups. None unless these include all backups that are
-/// kept. Some have no MultigresBackup, for example the first one, which Multigres takes itself.
-fn full_backups(cx: &ClusterContext<'_>, restore: &Restore<'_>) -> Option<Vec<ShardBackup>> {
-    let kept = restore.backups()?;
-    // The status does not list more than the latest 100.
-    let lists_all = kept.full.last().is_some_and(|oldest| Some(oldest) == kept.earliest_recoverable.as_ref());
+/// The ends of the full backups that a source keeps, the latest first. None unless its status lists all of them.
+fn kept_ends<'r>(restore: &'r Restore<'_>) -> Option<&'r [Time]> {
+    let ends = restore.backups()?.full.as_slice();
+    (1..MOST_LISTED).contains(&ends.len()).then_some(ends)
+}
+
+/// The full backups of a source according to its MultigresBackups, including expired ones.
+fn recorded_full_backups(cx: &ClusterContext<'_>, restore: &Restore<'_>) -> Option<Vec<ShardBackup>> {
     let is_full = |backup: &&ShardBackup| backup.backup_id.as_ref().is_some_and(|id| id.ends_with('F'));
     let records = records(cx, restore)?;
     let shards = records.iter().filter_map(|record| record.status.as_ref()).flat_map(|status| &status.shards);
-    let recorded: Vec<ShardBackup> = shards.filter(is_full).cloned().collect();
-    let is_recorded = |end: &Time| recorded.iter().any(|backup| backup.completion_time.as_ref() == Some(end));
-    (lists_all && kept.full.iter().all(is_recorded)).then_some(recorded)
+    Some(shards.filter(is_full).cloned().collect())
+}
+
+/// The full backups that a source keeps. None unless all are recorded. Some have no MultigresBackup, for example the
+/// first one, which Multigres takes itself.
+fn full_backups(cx: &ClusterContext<'_>, restore: &Restore<'_>) -> Option<Vec<ShardBackup>> {
+    let (ends, recorded) = (kept_ends(restore)?, recorded_full_backups(cx, restore)?);
+    let ended_at = |end: &Time| recorded.iter().find(|backup| backup.completion_time.as_ref() == Some(end)).cloned();
+    ends.iter().map(ended_at).collect()
 }
 
 /// A position in the log, such as `0/3000000`, as a number.

@@ -177,6 +177,17 @@ pub(super) fn stay_together(
     message.map(|message| report.error(path, Reason::Forbidden, name, message)).is_none()
 }
 
+/// True if no shard is restored, because each has data volumes, for example those of an earlier cluster.
+pub(super) fn all_have_volumes(cx: &ClusterContext<'_>, database: &Database<'_>) -> bool {
+    let labels = Labels::new(cx.new.identity().1, Component::MultiPooler).with(labels::DATABASE, &database.template.name);
+    // Most new databases have no claims, so do not look up each shard.
+    if claims(cx, &labels.selector()).is_empty() {
+        return false;
+    }
+    let (started, all) = started(cx, database);
+    started > 0 && started == all
+}
+
 /// The number of shards whose instances have volumes, which they get after their restore, and that of all shards with
 /// instances.
 fn started(cx: &ClusterContext<'_>, database: &Database<'_>) -> (usize, usize) {

@@ -22,6 +22,10 @@ const END: &str = "2026-11-30T02:05:00Z";
 
 /// Like [`prod`], with full backups that ended at these times according to the status, the latest first.
 fn prod_with(full: &[&str]) -> Recorded {
+    prod_with_status(&json!({"count": full.len(), "full": full, "earliestRecoverable": END}))
+}
+
+fn prod_with_status(backups: &Value) -> Recorded {
     let time = END;
     let cluster = edited(
         small(),
@@ -32,9 +36,7 @@ fn prod_with(full: &[&str]) -> Recorded {
             edit(
                 "",
                 "/status",
-                json!({"databases": {"orders": {"backup": {
-                    "count": full.len(), "full": full, "earliestRecoverable": time,
-                }}}}),
+                json!({"databases": {"orders": {"backup": backups}}}),
             ),
         ],
     );
@@ -145,26 +147,53 @@ fn a_restore_needs_an_existing_source_and_backup() {
     };
     assert_eq!(
         restore("2026-11-16T00:00:00Z"),
-        "2026-11-16T00:00:00Z is before the oldest backup that is kept; \"prod/orders\" can be restored to any moment \
-         from 2026-11-30T02:05:00Z to now"
+        "2026-11-16T00:00:00Z is before the earliest moment that can be restored; \"prod/orders\" can be restored to \
+         any moment from 2026-11-30T02:05:00Z to now"
     );
 }
 
 #[test]
 fn targets_are_accepted_if_older_backups_may_exist() {
     for (full, expected) in [
-        (&[END][..], 1),
-        (&["2026-11-30T14:05:00Z", END], 0),
-        // The status does not list all of them.
-        (&["2026-11-30T14:05:00Z"], 0),
-        (&[], 0),
+        (&[END][..], [1, 1]),
+        (&["2026-11-30T14:05:00Z", END], [0, 1]),
+        // The oldest backup has no record, and may have taken days.
+        (&[END, "2026-11-29T02:05:00Z"], [0, 0]),
+        // The status may not list all of them.
+        (&[END; 100], [0, 0]),
+        (&[], [0, 0]),
     ] {
-        for target in [json!({"lsn": "1/9F"}), json!({"backup": "20261130-020002F"})] {
-            let new = edited(small(), &from(orders(target.clone())));
-            let found = found("R01", &new, None, &prod_with(full));
-            assert_eq!(found.len(), expected, "{target} with {full:?}: {found:?}");
-        }
+        let errors = [json!({"lsn": "1/9F"}), json!({"backup": "20261127-020002F"})]
+            .map(|target| found("R01", &edited(small(), &from(orders(target))), None, &prod_with(full)).len());
+        assert_eq!(errors, expected, "{full:?}");
     }
+}
+
+#[test]
+fn only_recoverable_times_are_offered() {
+    let at = |hour: u8| format!("2026-11-30T{hour:02}:00:00Z");
+    let ranges = [(4, 6), (8, 10), (12, 14)].map(|(from, until)| json!({"from": at(from), "until": at(until)}));
+    let lookup = prod_with_status(&json!({"count": 1, "full": [END], "recoverable": ranges}));
+    let restore = |target: Value| edited(small(), &from(orders(target)));
+    let range = |from: u8| format!("from {} to {}", at(from), at(from + 2));
+    for (hour, nearest) in [
+        (3, Some(range(4))),
+        (4, None),
+        (6, None),
+        (7, Some(format!("{}, or {}", range(4), range(8)))),
+        (13, None),
+        (15, Some(range(12))),
+    ] {
+        let new = crate::testing::decode(&restore(json!({"time": at(hour)})).to_string());
+        let cx = crate::judge::Context { lookup: &lookup, impact: None };
+        let errors = crate::judge::cluster(&new, None, &cx).errors;
+        let refusal = errors.iter().find(|cause| cause.rule == Some("R01"));
+        let offered = refusal.map(|cause| cause.message.split_once("any moment ").unwrap().1);
+        assert_eq!(offered, nearest.as_deref(), "{hour}");
+    }
+    assert!(found("R01", &restore(json!({"backup": "20261130-020003F"})), None, &lookup).is_empty());
+    let warned = "\"short\": its source can be restored only up to 2026-11-30T14:00:00Z; set restoreFrom.target.time";
+    assert_eq!(found("R01", &restore(json!({})), None, &lookup), [warned]);
 }
 
 #[test]

@@ -22,6 +22,10 @@ fn nightly(cron: &str, zone: Option<&str>) -> Vec<Edit> {
     shared("schedules", json!([schedule]))
 }
 
+fn for_days(cron: &str, days: i32) -> Vec<Edit> {
+    [nightly(cron, None), vec![edit("/spec/backup", "/retention", json!({"days": days}))]].concat()
+}
+
 #[test]
 fn invalid_schedules_are_rejected() {
     let named = |names: &[&str]| {
@@ -89,19 +93,23 @@ fn keeping_fewer_backups_causes_a_warning() {
     let keep = |full: i32| shared("retention", json!({"full": full}));
     let status = |days: &[&str]| {
         let ends: Vec<String> = days.iter().map(|day| format!("2026-11-{day}:00Z")).collect();
-        let backup = json!({"count": 9, "full": ends, "earliestRecoverable": ends.last()});
+        let backup = json!({"count": 9, "full": ends, "earliestRecoverable": ends.first()});
         vec![edit("", "/status", json!({"databases": {"short": {"backup": backup}}}))]
     };
     let (daily, twice) = (status(&["22T02:05", "19T02:05", "16T02:05"]), status(&["16T14:05", "16T02:05"]));
+    let days = |full: i32, days: i32| shared("retention", json!({"full": full, "days": days}));
+    let one = "\"short\": 1 of 3 full backups will be deleted; restores reach back to 19 Nov, not 16 Nov";
     update(
         "B04",
         &[
+            ([days(1, 30), daily.clone()].concat(), days(1, 2), &[one]),
+            ([days(2, 30), daily.clone()].concat(), keep(2), &[one]),
+            ([days(3, 30), daily.clone()].concat(), days(3, 1), &[]),
+            ([keep(14), daily.clone()].concat(), days(1, 4), &[]),
             (
                 [keep(14), daily.clone()].concat(),
                 keep(2),
-                &[
-                    "\"short\": 1 of 3 full backups will be deleted; restores reach back to 19 Nov, not 16 Nov",
-                ],
+                &[one],
             ),
             // From the default schedule, and within a day.
             (
@@ -148,6 +156,9 @@ fn a_retention_that_an_old_revision_ignores_causes_a_warning() {
     create(
         "B09",
         &[
+            (for_days("0 2 * * *", 6), &[]),
+            (for_days("0 2 * * *", 7), &[warned]),
+            (for_days("0 2 * * 0", 30), &[]),
             (keep(2, json!({"full": 7, "differential": 1})), &[]),
             (keep(2, json!({"full": 8})), &[warned]),
             (keep(1, json!({"differential": 2})), &[warned]),
@@ -183,6 +194,7 @@ fn frequent_full_backups_cause_a_warning() {
             (full(&["0 2 * * *"], 1), &[]),
             (full(&["0 2 * * *", "0 14 * * *"], 1), &[&warned("\"full\" and 1 more", "12 h", 1)]),
             (full(&["0 2 * * *", "0 14 * * *"], 2), &[]),
+            (for_days("0 * * * *", 1), &[]),
             (full(&["nonsense"], 1), &[]),
         ],
     );

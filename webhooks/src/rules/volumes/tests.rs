@@ -93,7 +93,7 @@ fn volumes_cannot_shrink() {
             (
                 backup("20Gi"),
                 vec![edit("", "/spec/backup", json!(null))],
-                &["Forbidden spec.backup.filesystem.volumeClaimTemplate.resources.requests.storage"],
+                &["Forbidden spec.databases.backupVolumeSize"],
             ),
             // The replica inherits the value that it had itself before.
             (

@@ -1,0 +1,162 @@
+//! Estimates the storage that backups need, and warns about backup volumes.
+
+use k8s_openapi::jiff::Timestamp;
+use multigres_crds::quantity::{Nanos, Quantity};
+use multigres_crds::resolve::configured_backup_location;
+use multigres_crds::schedule::{self, Schedule};
+use multigres_crds::v1alpha1::{BackupRetention, BackupSchedule, BackupType, VolumeClaimTemplate};
+
+use crate::engine::findings::Reporter;
+use crate::engine::rule::{ClusterContext, rule};
+use crate::engine::view::{Database, View};
+use crate::report::{and_more, quote};
+use crate::rules::schedules::{retention, schedules};
+use crate::rules::text::count;
+use crate::rules::volumes::manages_databases;
+
+/// A gibibyte, in the unit of [`Nanos`].
+const GIBIBYTE: i128 = (1 << 30) * 1_000_000_000;
+/// Assumed ratio between the size of a data volume and that of a compressed full backup with its WAL.
+const COMPRESSION: i128 = 3;
+/// Factor by which a volume may be below the estimate without a warning.
+const TOLERANCE: i128 = 3;
+
+/// Number of full backups that a retention keeps. For `days`, it is estimated from the schedules.
+pub fn kept_full_backups(schedules: &[BackupSchedule], retention: BackupRetention) -> i64 {
+    // One more is from before the first day.
+    let for_days = retention.days.and_then(|days| Some(full_backups_in(schedules, days)? + 1));
+    for_days.unwrap_or_default().max(i64::from(retention.full()))
+}
+
+/// Number of full backups in so many days, at the rate of the first runs. None if none is scheduled.
+fn full_backups_in(schedules: &[BackupSchedule], days: i32) -> Option<i64> {
+    const RUNS: u8 = 14;
+    let full = schedules.iter().filter(|schedule| schedule.type_ == BackupType::Full);
+    let full = full.map(Schedule::try_from).collect::<Result<Vec<_>, _>>().ok()?;
+    let mut runs = schedule::runs(&full, Timestamp::UNIX_EPOCH).map(|(_, time)| time.as_second());
+    let first = runs.next()?;
+    let seconds = runs.nth(usize::from(RUNS) - 1)? - first;
+    (i64::from(days) * 86_400 * i64::from(RUNS) + seconds - 1).checked_div(seconds)
+}
+
+/// Size of a volume for so many full backups of a data volume, and for the one that is taken before the oldest expires.
+pub fn suitable_size(data: Nanos, kept: i64) -> Nanos {
+    Nanos(data.0.saturating_mul(i128::from(kept) + 1) / COMPRESSION)
+}
+
+/// A size as a quantity, rounded up to gibibytes.
+pub fn gibibytes(size: Nanos) -> String {
+    format!("{}Gi", size.0.saturating_add(GIBIBYTE - 1) / GIBIBYTE)
+}
+
+rule!(
+    /// Without a location for backups, every shard needs a shared volume of the default StorageClass. A backup volume
+    /// needs room for the backups that are kept.
+    W11 = cluster: backup_volumes
+);
+
+fn backup_volumes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    let view = &cx.new;
+    if !manages_databases(view) {
+        return;
+    }
+    if view.databases.iter().any(|database| has_default(view, database))
+        && let Some(Quantity(size)) = storage(view.default_backup_volume()).filter(|size| size.value().is_some())
+    {
+        report.warn(format!(
+            "no spec.backup: each shard needs a {size} ReadWriteMany volume of the default StorageClass"
+        ));
+    }
+    let small: Vec<_> = view
+        .databases
+        .iter()
+        .filter_map(|database| Some((shortage(view, database)?, &database.template.name)))
+        .collect();
+    if let Some(((_, problem), name)) = small.iter().max() {
+        report.warn(format!("{}{}: {problem}", quote(name), and_more(small.len() - 1)));
+    }
+}
+
+fn has_default(view: &View<'_>, database: &Database<'_>) -> bool {
+    configured_backup_location(view.spec(), &database.template.spec).is_none()
+}
+
+fn storage(claim: &VolumeClaimTemplate) -> Option<&Quantity> {
+    claim.resources.requests.storage.as_ref()
+}
+
+/// The size that the backup volume of a database should have, and the advice. None unless it is far smaller.
+fn shortage(view: &View<'_>, database: &Database<'_>) -> Option<(Nanos, String)> {
+    let size = storage(view.backup_volume(&database.template.spec)?)?;
+    let pools = database.groups.iter().flat_map(|group| &group.pools);
+    let data = pools.filter_map(|pool| storage(pool.fields.data_volume_claim_template?)?.value()).max()?;
+    let kept = kept_full_backups(schedules(view, database), retention(view, database));
+    let suitable = suitable_size(data, kept);
+    (1..suitable.0 / TOLERANCE).contains(&size.value()?.0).then(|| {
+        let field = if has_default(view, database) { "databases.backupVolumeSize" } else { "the backup volume" };
+        let backups = count(kept, "full backup");
+        (suitable, format!("{} is too small for {backups}; set {field} to {}", size.0, gibibytes(suitable)))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use crate::engine::testing::{create, update};
+    use crate::testing::{Edit, SHORT, edit, volume};
+
+    fn sized(size: &str) -> Vec<Edit> {
+        vec![edit("/spec/databases", "/backupVolumeSize", json!(size))]
+    }
+
+    fn s3() -> Value {
+        json!({"s3": {"bucket": "b", "region": "r"}})
+    }
+
+    fn explicit(size: &str, full: i32) -> Vec<Edit> {
+        let backup = json!({"filesystem": {"volumeClaimTemplate": volume(size)}, "retention": {"full": full}});
+        vec![edit("/spec", "/backup", backup)]
+    }
+
+    #[test]
+    fn default_and_small_backup_volumes_cause_a_warning() {
+        let needs = |size: &str| {
+            format!("no spec.backup: each shard needs a {size} ReadWriteMany volume of the default StorageClass")
+        };
+        let large = edit(SHORT, "/spec/pools/0/primary/dataVolumeClaimTemplate", volume("300Gi"));
+        let for_data = "\"short\": 10Gi is too small for 7 full backups; set databases.backupVolumeSize to 800Gi";
+        let for_retention = "\"short\" and 1 more: 9Gi is too small for 14 full backups; set the backup volume to 50Gi";
+        create(
+            "W11",
+            &[
+                (vec![], &[&needs("10Gi")]),
+                (sized("27Gi"), &[&needs("27Gi")]),
+                (vec![large], &[&needs("10Gi"), for_data]),
+                (explicit("9Gi", 7), &[]),
+                (explicit("9Gi", 14), &[for_retention]),
+                (vec![edit(SHORT, "/spec/backup", s3())], &[&needs("10Gi")]),
+                (vec![edit("/spec", "/backup", s3())], &[]),
+                (vec![edit("/spec", "/databases", json!(null))], &[]),
+                (vec![edit("/spec/databases", "/managed", json!(false))], &[]),
+            ],
+        );
+    }
+
+    #[test]
+    fn the_default_size_is_a_quantity_that_does_not_shrink() {
+        let invalid: &[&str] = &["Invalid spec.databases.backupVolumeSize"];
+        create("C13", &[(sized("1Ti"), &[]), (sized("0"), invalid), (sized("1 TB"), invalid)]);
+        let of_claim = "Forbidden spec.backup.filesystem.volumeClaimTemplate.resources.requests.storage";
+        update(
+            "U05",
+            &[
+                (vec![], sized("27Gi"), &[]),
+                (sized("27Gi"), sized("20Gi"), &["Forbidden spec.databases.backupVolumeSize"]),
+                (sized("27Gi"), explicit("27Gi", 7), &[]),
+                (sized("27Gi"), explicit("20Gi", 7), &[of_claim]),
+                (sized("27Gi"), vec![edit("/spec", "/backup", s3())], &[]),
+            ],
+        );
+    }
+}
