@@ -391,7 +391,8 @@ mod tests {
     fn backups_move_from_revision_6_on() {
         let bucket = |prefix: &str| own(s3("keyPrefix", json!(prefix)));
         let shard = |cluster: &Value| {
-            let shards = children(ChildKind::MultiShard, &serde_json::from_value(cluster.clone()).unwrap());
+            let stored = edited(cluster.clone(), &[edit("/metadata", "/uid", json!("6f1b8a52"))]);
+            let shards = children(ChildKind::MultiShard, &serde_json::from_value(stored).unwrap());
             shards.into_iter().find(|shard| shard["spec"]["database"] == "short").unwrap()
         };
         assert!(MOVE_STEPS.iter().all(|step| step.len() <= Report::MAX_WARNING));
