@@ -131,7 +131,7 @@ impl Bench {
         for look in [
             &["describe", "nodes"][..],
             &["get", "pods,deployments,statefulsets", "-A"],
-            &["get", "multigrescluster,multishard,toposerver", "-A", "-o", "yaml"],
+            &["get", "multigrescluster,multishard,toposerver,multigresbackup", "-A", "-o", "yaml"],
             &[
                 "-n",
                 OPERATOR_NAMESPACE,
@@ -156,12 +156,23 @@ fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
 
 async fn diagnose_database(kubectl: &Kubectl, namespace: &str) -> anyhow::Result<()> {
     let components = "multigres.com/component in (multiorch, unitorch, multipooler)";
-    let logs = ["-n", namespace, "logs", "-l", components, "--all-containers", "--prefix", "--tail=150"];
+    let logs = [
+        "-n",
+        namespace,
+        "logs",
+        "-l",
+        components,
+        "--all-containers",
+        "--prefix",
+        "--ignore-errors",
+        "--tail=150",
+    ];
     show(kubectl, &logs).await?;
-    // The log of PostgreSQL is only on the volumes.
+    // These logs are on the volumes.
+    let tail = format!("tail -n 60 {POSTGRES_LOG}; tail -n 15 /data/tasks/*/log");
     let poolers = ["-n", namespace, "get", "pods", "-l", "multigres.com/component=multipooler", "-o", "name"];
     for pod in kubectl.run(poolers).await?.stdout.lines() {
-        let log = ["-n", namespace, "exec", pod, "-c", "multipooler", "--", "tail", "-n", "60", POSTGRES_LOG];
+        let log = ["-n", namespace, "exec", pod, "-c", "multipooler", "--", "sh", "-c", &tail];
         show(kubectl, &log).await?;
     }
     Ok(())

@@ -29,6 +29,17 @@ pub async fn serve_buckets(kubectl: &Kubectl, report: &Report) -> anyhow::Result
     kubectl.must(["-n", NAMESPACE, "wait", "--for=condition=Ready", "pod/s3", "--timeout=4m"]).await.map(drop)
 }
 
+/// Restarts the server in its pod, with a secret key and with options such as `--readonly`.
+pub async fn restart_server(kubectl: &Kubectl, secret_key: &str, options: &str) -> anyhow::Result<()> {
+    let script = format!(
+        "echo 'ROOT_SECRET_KEY={secret_key} OPTIONS={options}' >/data/settings; \
+         pid=$(cat /data/pid); rm /data/pid; kill -9 $pid; \
+         until [ -s /data/pid ] && (: </dev/tcp/127.0.0.1/7070); do sleep 0.1; done 2>/dev/null"
+    );
+    let restart = ["-n", NAMESPACE, "exec", "s3", "--", "timeout", "60", "bash", "-c", &script];
+    kubectl.must(restart).await.map(drop)
+}
+
 /// Deletes the S3 server with its data.
 pub async fn end_buckets(kubectl: &Kubectl) -> anyhow::Result<()> {
     let all = ["-n", NAMESPACE, "delete", "pod,service,secret", "s3", "--ignore-not-found"];

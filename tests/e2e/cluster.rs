@@ -7,7 +7,9 @@ use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::api::{Api, ListParams, PostParams};
 use kube::{Client, ResourceExt};
 use multigres_crds::labels;
-use multigres_crds::v1alpha1::{DatabaseStatus, MultiShard, MultigresCluster, Truth};
+use multigres_crds::v1alpha1::{
+    BackupStatus, DatabaseStatus, MultiShard, MultiShardStatus, MultigresCluster, Truth,
+};
 use testbed::{Kubectl, Node};
 use tokio::time::{sleep, timeout};
 
@@ -25,8 +27,8 @@ pub const INTERVAL: Duration = Duration::from_millis(250);
 /// Interval at which a wait reads the objects again while the watch sees no change.
 const UNCHANGED: Duration = Duration::from_secs(1);
 pub const POSTGRES: u16 = 5432;
-/// PostgreSQL's log file, which is only on the data volume.
-pub const POSTGRES_LOG: &str = "/data/pg_data/postgresql.log";
+/// PostgreSQL's log file, as a word for a shell. Before revision 6, it is in the data directory.
+pub const POSTGRES_LOG: &str = "$(ls /data/postgresql.log 2>/dev/null || echo /data/pg_data/postgresql.log)";
 
 /// Runs a client program with the password that is mounted in the pods of the database.
 const WITH_PASSWORD: &str = r#"PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE") "$0" "$@""#;
@@ -222,16 +224,16 @@ impl Cluster {
         what: &str,
         holds: impl Fn(&Seen) -> bool,
     ) -> anyhow::Result<Seen> {
-        let (mut last, mut looked) = (None, None::<Instant>);
+        let (mut last, mut looked) = (None::<Seen>, None::<Instant>);
         let seen = async {
             loop {
                 // Reading all objects four times a second would take a quarter of a small machine.
                 if looked.is_none_or(|at| self.watch.has_changed_since(at) || at.elapsed() > UNCHANGED) {
                     looked = Some(Instant::now());
-                    let seen = self.see().await;
-                    last = seen
-                        .inspect_err(|error| self.report.note(&format!("the API server: {error:#}")))
-                        .ok();
+                    match self.see().await {
+                        Ok(seen) => last = Some(seen),
+                        Err(error) => self.report.note(&format!("the API server: {error:#}")),
+                    }
                 }
                 if let Some(seen) = last.take_if(|seen| holds(seen)) {
                     return seen;
@@ -260,7 +262,8 @@ impl Cluster {
     /// Adds to the report from which backup and WAL an instance has recovered.
     pub async fn show_recovery(&self, pod: &str) -> anyhow::Result<()> {
         let says = "restored log file|left out|ends after|started streaming";
-        self.show(&["exec", pod, "-c", "multipooler", "--", "grep", "-E", says, POSTGRES_LOG]).await.map(drop)
+        let search = format!("grep -E '{says}' {POSTGRES_LOG}");
+        self.show(&["exec", pod, "-c", "multipooler", "--", "sh", "-c", &search]).await.map(drop)
     }
 
     /// Waits until an instance has a copy of everything that was acknowledged so far.
@@ -322,6 +325,20 @@ impl Cluster {
 impl Seen {
     pub fn shard(&self) -> Option<&MultiShard> {
         self.shards.first()
+    }
+
+    pub fn shard_status(&self) -> MultiShardStatus {
+        self.shard().and_then(|shard| shard.status.clone()).unwrap_or_default()
+    }
+
+    /// True if a condition of the shard has this reason.
+    pub fn shard_reports(&self, reason: &str) -> bool {
+        self.shard_status().conditions.iter().any(|condition| condition.reason == reason)
+    }
+
+    /// The backups of the shard.
+    pub fn backups(&self) -> BackupStatus {
+        self.shard_status().backup.unwrap_or_default()
     }
 
     /// The primary according to the status.

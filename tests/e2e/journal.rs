@@ -5,10 +5,12 @@
 //! number below the current one was acknowledged, and must stay in the table for ever.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
+use k8s_openapi::jiff::Timestamp;
 use tokio::task::JoinHandle;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
@@ -48,6 +50,10 @@ pub struct Journal {
 struct Ledger {
     /// Number of acknowledged writes, which is also the first number that is not acknowledged.
     acknowledged: i64,
+    /// For each number, the time at which it was first sent.
+    sent: Vec<Timestamp>,
+    /// For each number, the time at which it was acknowledged.
+    answered: Vec<Timestamp>,
     last: Option<Instant>,
     outages: Vec<Gap>,
     /// Times at which the primary itself accepted a write during an outage.
@@ -93,6 +99,8 @@ impl Journal {
     pub fn start(gateway: Gateway) -> Self {
         let ledger = Ledger {
             acknowledged: 0,
+            sent: Vec::new(),
+            answered: Vec::new(),
             last: None,
             outages: Vec::new(),
             direct: Vec::new(),
@@ -162,6 +170,12 @@ impl Journal {
         lock(&self.ledger).acknowledged
     }
 
+    /// The possible numbers of rows at a time: all that were acknowledged before it, and none that was sent after it.
+    pub fn rows_at(&self, time: Timestamp) -> RangeInclusive<usize> {
+        let ledger = lock(&self.ledger);
+        ledger.answered.partition_point(|at| *at < time)..=ledger.sent.partition_point(|at| *at <= time)
+    }
+
     /// Reads the table, and returns the acknowledged numbers that are missing.
     pub async fn lost(&self, patience: Duration) -> anyhow::Result<Vec<i64>> {
         let acknowledged = self.acknowledged();
@@ -192,7 +206,14 @@ impl Mark {
 }
 
 impl Ledger {
+    /// Returns the number to write next.
+    fn send(&mut self) -> i64 {
+        self.sent.resize(self.answered.len() + 1, Timestamp::now());
+        self.acknowledged
+    }
+
     fn acknowledge(&mut self) {
+        self.answered.push(Timestamp::now());
         let now = Instant::now();
         self.end_gap(now);
         let gap = self.last.map(|last| Gap { from: last, length: now - last });
@@ -221,7 +242,7 @@ async fn write(gateway: Gateway, ledger: Arc<Mutex<Ledger>>) {
     let mut session = None;
     loop {
         pace.tick().await;
-        let number = lock(&ledger).acknowledged;
+        let number = lock(&ledger).send();
         match gateway.insert(&mut session, number).await {
             Ok(()) => lock(&ledger).acknowledge(),
             Err(error) => {

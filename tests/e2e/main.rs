@@ -23,6 +23,7 @@ mod report;
 mod reviews;
 mod scenarios;
 mod soak;
+mod throttle;
 mod tls;
 mod watch;
 

@@ -16,15 +16,19 @@ spec:
     - -c
     - |
       mkdir -p /data/buckets/backups /data/meta
-      serve() { versitygw "$@" --cert /tls/tls.crt --key /tls/tls.key posix --sidecar /data/meta /data/buckets; }
+      serve() { exec versitygw "$@" --cert /tls/tls.crt --key /tls/tls.key posix --sidecar /data/meta /data/buckets; }
       trap exit TERM
       serve --port :7071 --readonly &
-      serve --port :7070 &
-      wait
+      touch /data/settings
+      while . /data/settings; do
+        serve --port :7070 $OPTIONS &
+        echo $! >/data/pid
+        wait $!
+      done
     env:
     - {name: ROOT_ACCESS_KEY, valueFrom: {secretKeyRef: {name: s3-keys, key: AWS_ACCESS_KEY_ID}}}
     - {name: ROOT_SECRET_KEY, valueFrom: {secretKeyRef: {name: s3-keys, key: AWS_SECRET_ACCESS_KEY}}}
-    readinessProbe: {tcpSocket: {port: 7070}, periodSeconds: 1}
+    readinessProbe: {tcpSocket: {port: 7070}, periodSeconds: 1, failureThreshold: 30}
     volumeMounts: [{name: data, mountPath: /data}, {name: tls, mountPath: /tls}]
   volumes: [{name: data, emptyDir: {}}, {name: tls, secret: {secretName: s3-tls}}]
 ---

@@ -19,6 +19,11 @@ pub fn repeats() -> usize {
     if is_wanted() { number("REPEATS").unwrap_or(30) } else { 1 }
 }
 
+/// Seed of the first repetition of a scenario with random steps.
+pub fn first_seed() -> usize {
+    number("SEED").unwrap_or(1)
+}
+
 /// Number of repetitions at the same time.
 pub fn parallel(most: usize) -> usize {
     if is_wanted() { number("PARALLEL").unwrap_or(1).clamp(1, most) } else { 1 }

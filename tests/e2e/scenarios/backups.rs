@@ -7,14 +7,15 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::{Api, ListParams, PostParams};
 use multigres_crds::v1alpha1::{MultigresBackup, MultigresBackupStatus, ShardBackup};
 use serde_json::{Value, json};
-use testbed::{Node, Process};
+use testbed::Node;
 use tokio::time::{sleep, timeout};
 
-use super::failover::{another_primary, container, primary};
+use super::failover::{another_primary, primary};
 use super::volumes::replace_standby;
 use crate::bench::{Bench, operator_is_scaled};
 use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, Seen};
@@ -22,9 +23,12 @@ use crate::episode::Episode;
 use crate::exits::Exits;
 use crate::metrics;
 use crate::soak::{Load, is_wanted, repeats, table};
+use crate::throttle::Throttle;
 
 /// Insertion point in the manifest, before the databases.
 const WITHOUT: &str = "  databases:\n    images:";
+/// pgBackRest with the settings of an instance.
+pub const PGBACKREST: &str = "pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf";
 /// The archived WAL, in the pods of a shard.
 const ARCHIVE: &str = "/backups/archive";
 /// Number of WAL segments that are written in each round. A segment has 16 MiB.
@@ -62,17 +66,19 @@ pub async fn a_standby_takes_backups(bench: &mut Bench) -> anyhow::Result<()> {
 }
 
 /// The operator's process that requested a backup is killed while pgBackRest is stopped in the middle of it. The
-/// next leader finds the running backup, and the record has one backup in the end.
+/// next leader finds the running backup, and does not start another one.
 pub async fn a_backup_survives_a_killed_operator(bench: &mut Bench) -> anyhow::Result<()> {
     let exits = bench.exits.clone();
     let (cluster, node) = bench.cluster().await?;
     let episode = Episode::begin(cluster, "the operator killed during a backup").disrupting_none();
-    let name = request(cluster, "interrupted", json!({"type": "full"})).await?;
-    held(cluster, node, &name).await?;
+    let (held, running) = throttled(cluster, node, "interrupted", 0).await?;
+    // The id of a backup is the time of its start.
+    let latest = Timestamp::now().strftime("%Y%m%d-%H%M%SF").to_string();
     kill_leader(&exits, cluster, node).await?;
-    let record = ended(cluster, &name).await?;
-    let part = part(&record)?;
-    ensure!(record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete), "{record:?}");
+    drop(held);
+    let part = completed(cluster, "interrupted").await?;
+    let is_same = part.job_id == running.job_id && part.backup_id.as_ref().is_some_and(|id| *id <= latest);
+    ensure!(is_same, "the backup was started again after {latest}: {running:?} → {part:?}");
     let backups = stored(cluster, &part.job_id).await?;
     ensure!(backups.len() == 1 && backups.first() == part.backup_id.as_ref(), "{backups:?} for {part:?}");
     builds_on(cluster, &backups[0]).await?;
@@ -88,19 +94,18 @@ async fn builds_on(cluster: &Cluster, full: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A standby that takes a backup cannot help to elect a primary, so it interrupts the backup. The record has the
-/// same result as the repository in the end.
+/// The shard gets another primary while pgBackRest is stopped in the middle of a backup. The record has the same result
+/// as the repository in the end.
 pub async fn a_failover_does_not_wait_for_a_backup(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, node) = bench.cluster().await?;
     let former = primary(cluster).await?;
-    let name = request(cluster, "beside-a-failover", json!({"type": "full"})).await?;
-    let pgbackrest = held(cluster, node, &name).await?;
+    let name = "beside-a-failover";
+    let (held, _) = throttled(cluster, node, name, 0).await?;
     let episode = Episode::begin(cluster, "the primary's pod deleted during a backup");
     cluster.show(&["delete", "pod", &former, "--wait=false"]).await?;
-    // pgBackRest was stopped in the middle of the backup. It can end only after it continues.
-    node.signal("CONT", &pgbackrest).await?;
     another_primary(cluster, &former).await?;
-    let record = ended(cluster, &name).await?;
+    drop(held);
+    let record = ended(cluster, name).await?;
     let (part, is_complete) = (part(&record)?, part(&record)?.backup_id.is_some());
     ensure!(record.status.as_ref().is_some_and(|status| status.is_complete() == is_complete), "{record:?}");
     let backups = stored(cluster, &part.job_id).await?;
@@ -242,26 +247,58 @@ pub async fn ended(cluster: &Cluster, name: &str) -> anyhow::Result<MultigresBac
     Ok(record)
 }
 
-/// Stops pgBackRest in the middle of the backup of a record. The process can still be killed, and its helpers end
-/// with it.
-async fn held(cluster: &Cluster, node: &Node, name: &str) -> anyhow::Result<Process> {
-    let runs = |record: &MultigresBackup| part_of(record).is_some_and(|part| part.pooler.is_some());
-    let record = until(cluster, name, "runs", runs).await?;
-    let pod = part(&record)?.pooler.context("it was just seen")?;
-    let multipooler = container(&cluster.api::<Pod>().get(&pod).await?, "multipooler")?;
-    let stopped = async {
-        loop {
-            let processes = node.processes(&multipooler).await?.into_iter();
-            let found = processes.filter(|process| process.name == "pgbackrest");
-            if let Some(first) = found.min_by_key(|process| process.pid) {
-                return node.signal("STOP", &first).await.map(|()| first);
-            }
-            sleep(Duration::from_millis(20)).await;
-        }
+/// Waits for a backup, which must succeed.
+pub async fn completed(cluster: &Cluster, name: &str) -> anyhow::Result<ShardBackup> {
+    let record = ended(cluster, name).await?;
+    let is_complete = record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete);
+    ensure!(is_complete, "backup {name} has failed: {:?}", record.status);
+    part(&record)
+}
+
+/// Takes a full backup, and waits until the status of the shard lists it.
+pub async fn full_backup(cluster: &Cluster, name: &str) -> anyhow::Result<ShardBackup> {
+    request(cluster, name, json!({"type": "full"})).await?;
+    let backup = completed(cluster, name).await?;
+    let end = backup.completion_time.as_ref().context("the backup has no end")?.0;
+    let is_listed = |seen: &Seen| seen.backups().full.iter().any(|time| time.0 >= end);
+    cluster.until(&format!("the status lists the backup of {end}"), is_listed).await?;
+    Ok(backup)
+}
+
+/// Waits until the shard and the cluster are backed up, and the present can be restored.
+pub async fn backed_up(cluster: &Cluster) -> anyhow::Result<Seen> {
+    let holds = |seen: &Seen| {
+        seen.is("BackedUp", "True")
+            && seen
+                .shard_status()
+                .conditions
+                .iter()
+                .any(|one| one.type_ == "BackedUp" && one.status == "True")
+            && seen.backups().recoverable.last().is_some_and(|range| range.until.is_none())
     };
-    let stopped = timeout(PATIENCE, stopped).await.context("pgBackRest does not run")??;
-    cluster.report.command(&format!("kill -STOP pgbackrest # on {pod}"), "");
-    Ok(stopped)
+    cluster.until("BackedUp is True, and a range reaches the present", holds).await
+}
+
+/// Starts a full backup that is slow until the throttle is dropped. A rate of 0 stops it in the middle.
+pub async fn throttled(
+    cluster: &Cluster,
+    node: &Node,
+    name: &str,
+    bytes_per_second: u32,
+) -> anyhow::Result<(Throttle, ShardBackup)> {
+    // The throttle would also stop an earlier backup, for which this one waits.
+    for earlier in cluster.api::<MultigresBackup>().list(&ListParams::default()).await?.items {
+        if !has_ended(&earlier) {
+            ended(cluster, &earlier.name_any()).await?;
+        }
+    }
+    let mut throttle = Throttle::start(node, "backup", bytes_per_second)?;
+    request(cluster, name, json!({"type": "full"})).await?;
+    let runs = |record: &MultigresBackup| part_of(record).is_some_and(|part| part.pooler.is_some());
+    let running = part(&until(cluster, name, "runs", runs).await?)?;
+    throttle.applies().await?;
+    cluster.report.note(&format!("pgBackRest is limited to {bytes_per_second} bytes per second"));
+    Ok((throttle, running))
 }
 
 /// Kills the leading process of the operator.
@@ -281,10 +318,8 @@ async fn kill_leader(exits: &Exits, cluster: &Cluster, node: &Node) -> anyhow::R
 /// The contents of the repository, as pgBackRest lists them.
 async fn info(cluster: &Cluster) -> anyhow::Result<Value> {
     let pod = cluster.see().await?.standby().context("there is a standby")?;
-    let config = "--config=/data/pgbackrest/pgbackrest.conf";
-    let info =
-        ["pgbackrest", "--stanza=multigres", config, "--output=json", "--log-level-console=off", "info"];
-    Ok(serde_json::from_str(&cluster.exec(&pod, &info).await?)?)
+    let info = format!("{PGBACKREST} --output=json --log-level-console=off info");
+    Ok(serde_json::from_str(&cluster.exec(&pod, &["sh", "-c", &info]).await?)?)
 }
 
 /// The newest backup in the repository.

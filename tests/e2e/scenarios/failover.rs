@@ -43,7 +43,7 @@ async fn a_member_can_use_the_archive(cluster: &Cluster) -> anyhow::Result<()> {
     cluster.local_sql(&standby, &format!("copy (select where false) to program '{fetch}'")).await.map(drop)
 }
 
-async fn set_paused(cluster: &Cluster, value: &str) -> anyhow::Result<()> {
+pub async fn set_paused(cluster: &Cluster, value: &str) -> anyhow::Result<()> {
     let (name, patch) = (cluster.manifest.cluster, format!(r#"{{"spec":{{"paused":{value}}}}}"#));
     cluster.show(&["patch", "multigrescluster", name, "--type=merge", "-p", &patch]).await.map(drop)
 }

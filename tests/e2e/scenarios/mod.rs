@@ -6,6 +6,7 @@ mod bringup;
 mod cell_etcd;
 mod certificates;
 mod clients;
+mod copies;
 mod etcd;
 pub mod external;
 pub mod failover;
@@ -28,8 +29,10 @@ mod privileges;
 pub mod proposal;
 mod readers;
 mod reads;
+mod recovery;
 mod renewal;
 pub mod replicas;
+mod repository;
 mod restore;
 mod rollout;
 mod scaling;
@@ -176,6 +179,11 @@ pub const SCENARIOS: &[Scenario] = &[
         "Restores from a volume, a bucket and unusable repositories"
     ),
     long!(privileges::shadowed_names_are_restored_safely, "A database with shadowed names is restored"),
+    soak!(copies::a_slow_copy_resumes, "A backup and the first copy of an instance are slow"),
+    soak!(recovery::every_offered_time_is_restored, "Offered times are restored after faults of the archive"),
+    long!(repository::a_lost_repository_is_started_again, "The repository is emptied"),
+    long!(repository::backups_move_to_a_bucket, "Backups move from a volume to a bucket"),
+    long!(copies::copies_are_compared, "The speed of copies, and that of plain pgBackRest"),
     long!(new_bucket::an_unusable_bucket_is_reported, "A new database cannot use its bucket"),
     long!(
         external::the_full_form_runs_on_external_topologies,

@@ -118,7 +118,7 @@ async fn is_refused(node: &Node, report: &Report, manifest: &Manifest, problem: 
 }
 
 /// A cluster with an empty database, and a replacement in its settings for the bucket.
-fn new_database(name: &'static str, (from, to): (&str, &str)) -> Manifest {
+pub fn new_database(name: &'static str, (from, to): (&str, &str)) -> Manifest {
     const RESTORE: &str = "        restoreFrom:\n          cluster: two-cells\n          database: users_db\n          target: {}\n";
     let manifest = without_drills(manifest(name, ""));
     Manifest { text: manifest.text.replace(RESTORE, "").replace(from, to), ..manifest }

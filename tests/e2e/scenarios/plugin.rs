@@ -28,9 +28,11 @@ pub async fn kubectl_multigres_manages_a_database(bench: &mut Bench) -> anyhow::
     let output = run(cluster, &plugin, &["psql", &target, "--", "--command", "select 40 + 2"]).await?;
     ensure!(output.contains("42"), "{output}");
     let logs = run(cluster, &plugin, &["logs", &target, "--tail", "3"]).await?;
-    for container in ["/multipooler ", "/pgctld ", "/postgresql "] {
+    for container in ["/multipooler ", "/pgctld "] {
         ensure!(logs.contains(container), "{container:?} is not in {logs}");
     }
+    let logs = run(cluster, &plugin, &["logs", &target, "--component", "postgresql", "--tail", "3"]).await?;
+    ensure!(logs.contains("/postgresql "), "PostgreSQL's log is not in {logs}");
 
     logs_are_followed(cluster, &plugin, &target).await?;
 
@@ -70,7 +72,7 @@ async fn logs_are_followed(cluster: &Cluster, plugin: &Plugin, target: &str) -> 
 }
 
 /// Runs a command in the cluster's namespace, and adds it to the report.
-async fn run(cluster: &Cluster, plugin: &Plugin, args: &[&str]) -> anyhow::Result<String> {
+pub async fn run(cluster: &Cluster, plugin: &Plugin, args: &[&str]) -> anyhow::Result<String> {
     let (name, rest) = args.split_first().context("a command has a name")?;
     let mut command = plugin.command([&[*name, "-n", cluster.manifest.namespace][..], rest].concat())?;
     command.stdin(Stdio::null());

@@ -125,8 +125,8 @@ pub async fn shadowed_names_are_restored_safely(bench: &mut Bench) -> anyhow::Re
 async fn no_code_of_the_owner_ran(cluster: &Cluster) -> anyhow::Result<()> {
     for pod in cluster.see().await?.pods {
         let pod = pod.metadata.name.unwrap_or_default();
-        let search = ["sh", "-c", r#"grep -A5 "$0" "$1" || [ $? = 1 ]"#, TRAPPED, POSTGRES_LOG];
-        let found = cluster.exec(&pod, &search).await?;
+        let search = format!(r#"grep -A5 "$0" {POSTGRES_LOG} || [ $? = 1 ]"#);
+        let found = cluster.exec(&pod, &["sh", "-c", &search, TRAPPED]).await?;
         ensure!(found.trim().is_empty(), "the superuser in {pod}: {found}");
     }
     Ok(())

@@ -72,7 +72,7 @@ async fn missing_backup(cluster: &Cluster) -> anyhow::Result<String> {
 
 /// Runs a query at the primary until it answers. On a slow node, the orchestrators of v0.1.0 may replace the first
 /// primary of a new shard at once.
-async fn read(cluster: &Cluster, sql: &str) -> anyhow::Result<String> {
+pub async fn read(cluster: &Cluster, sql: &str) -> anyhow::Result<String> {
     let began = Instant::now();
     loop {
         match async { cluster.local_sql(&primary(cluster).await?, sql).await }.await {
@@ -346,15 +346,23 @@ async fn commit_rows(cluster: &Cluster) -> anyhow::Result<String> {
 pub async fn archive(cluster: &Cluster, pod: &str) -> anyhow::Result<String> {
     let segment = cluster.local_sql(pod, "select pg_walfile_name(pg_switch_wal())").await?;
     let segment = segment.split_whitespace().find(|word| word.len() == 24).context("a segment")?.to_owned();
-    let archived = format!("select last_archived_wal >= '{segment}' as archived from pg_stat_archiver");
+    let archived = format!(
+        "select count(*) = 0 from pg_ls_archive_statusdir() \
+         where name like '%.ready' and left(name, 24) collate \"C\" <= '{segment}'"
+    );
+    until_true(cluster, pod, &archived).await.context("the log is not archived")?;
+    Ok(segment)
+}
+
+/// Waits until a query in a pod returns true.
+pub async fn until_true(cluster: &Cluster, pod: &str, sql: &str) -> anyhow::Result<()> {
     let wait = async {
-        while !cluster.local_sql(pod, &archived).await?.split_whitespace().any(|word| word == "t") {
+        while !cluster.local_sql(pod, sql).await?.split_whitespace().any(|word| word == "t") {
             sleep(INTERVAL).await;
         }
         anyhow::Ok(())
     };
-    timeout(PATIENCE, wait).await.context("the log is not archived")??;
-    Ok(segment)
+    timeout(PATIENCE, wait).await?
 }
 
 /// Waits until a condition of a cluster's shards contains a text.
@@ -413,7 +421,7 @@ fn from_repository(cluster: &'static str, source: (&str, &str), repository: &str
 }
 
 /// The bucket of all restored databases, with the keys of a Secret.
-fn bucket(keys: &str) -> String {
+pub fn bucket(keys: &str) -> String {
     format!(
         "s3: {{bucket: backups, region: us-east-1, endpoint: \"https://s3.multigres.svc:7070\", \
          credentialsSecretRef: {{name: {keys}}}, caSecretRef: {{name: s3-ca}}}}"
@@ -421,7 +429,7 @@ fn bucket(keys: &str) -> String {
 }
 
 /// True if the output of psql starts with these numbers.
-fn has_words(printed: &str, expected: &[usize]) -> bool {
+pub fn has_words(printed: &str, expected: &[usize]) -> bool {
     let numbers = printed.split_whitespace().filter_map(|word| word.parse::<usize>().ok());
     numbers.take(expected.len()).eq(expected.iter().copied())
 }

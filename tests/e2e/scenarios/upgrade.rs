@@ -11,11 +11,15 @@ use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::ResourceExt;
 use kube::api::ListParams;
+use serde_json::json;
 use testbed::{Image, Kubectl};
 use tokio::time::{sleep, timeout};
 
+use super::backups::{completed, request};
 use super::replicas::{SOME, are_replaced, restarts};
+use super::repository::{journal_is_restored, keep_journal};
 use crate::bench::{Bench, OPERATOR, OPERATOR_IMAGE};
+use crate::buckets::serve_buckets;
 use crate::cluster::{Cluster, INTERVAL, PATIENCE};
 use crate::episode::Episode;
 use crate::report::Report;
@@ -34,7 +38,7 @@ pub fn earlier_build() -> Option<PathBuf> {
 }
 
 /// During the upgrade and the downgrade, no review fails and no pod of a cluster restarts. The steps are those of
-/// UPGRADING.md.
+/// UPGRADING.md. The new build restores a backup of the earlier one.
 pub async fn the_operator_is_upgraded_and_downgraded(bench: &mut Bench) -> anyhow::Result<()> {
     let earlier = earlier_build().context("only `make upgrade FROM=COMMIT` runs this")?;
     // After a failed attempt, the new build may still run.
@@ -44,6 +48,10 @@ pub async fn the_operator_is_upgraded_and_downgraded(bench: &mut Bench) -> anyho
     let (cluster, node) = bench.cluster().await?;
     let (kubectl, report) = (node.kubectl(), &cluster.report);
     node.load(vec![Image::operator(OPERATOR.into()).tagged("new")]).await?;
+    serve_buckets(&kubectl, report).await?;
+    let rows = keep_journal(cluster).await?;
+    let name = request(cluster, "of-the-earlier-build", json!({"type": "full"})).await?;
+    let backup = completed(cluster, &name).await?.backup_id.context("there is a backup")?;
     // An earlier replica refuses the revision that a later one gives to a new cluster, as UPGRADING.md says.
     let revision =
         ["get", "multigresclusters", "-o", "jsonpath=  workloadRevision: {.items[0].spec.workloadRevision}"];
@@ -68,6 +76,9 @@ pub async fn the_operator_is_upgraded_and_downgraded(bench: &mut Bench) -> anyho
         let after = pods(cluster).await?;
         ensure!(before == after, "pods changed: {before:?} → {after:?}");
         report.note(&format!("the {} pods of the cluster are the same, without a restart", after.len()));
+        if image == NEW_IMAGE {
+            journal_is_restored(node, cluster, &format!("backup: {backup}"), rows).await?;
+        }
     }
     Ok(())
 }
@@ -105,7 +116,7 @@ async fn is_reconciled(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 /// The pods of a cluster with their uids and the number of their restarts.
-async fn pods(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, (Option<String>, i32)>> {
+pub async fn pods(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, (Option<String>, i32)>> {
     let pods = cluster.api::<Pod>().list(&ListParams::default()).await?;
     Ok(pods.iter().map(|pod| (pod.name_any(), (pod.uid(), restarts(pod)))).collect())
 }

@@ -117,24 +117,36 @@ pub async fn a_lost_volume_is_restored_from_a_backup(bench: &mut Bench) -> anyho
 pub async fn replace_standby(cluster: &Cluster) -> anyhow::Result<()> {
     let seen = cluster.see().await?;
     let standby = seen.standby().context("there is a standby")?;
-    let claim = data_claim(seen.pod(&standby).context("it is a pod")?)?;
+    let episode = Episode::begin(cluster, "the volume of a standby lost");
+    lose_volume(cluster, &standby).await?;
+    episode.end(cluster).await?;
+    // Only WAL after the newest backup has to be replayed.
+    let newest = newest_backup(cluster).await?;
+    let log = copy_log(cluster, &standby).await?;
+    let began = log.lines().find(|line| line.contains("restore backup set ")).unwrap_or_default();
+    ensure!(began.contains(&newest), "it did not begin with {newest}: {began:?}");
+    cluster.report.note(&format!("{standby} began with backup {newest}, the newest"));
+    cluster.show_recovery(&standby).await?;
+    cluster.copied_to(&standby).await
+}
+
+/// Deletes a pod with its data volume, and waits for the new volume.
+pub async fn lose_volume(cluster: &Cluster, pod: &str) -> anyhow::Result<()> {
+    let claim = data_claim(&cluster.api::<Pod>().get(pod).await?)?;
     let claims: Api<PersistentVolumeClaim> = cluster.api();
     let lost = claims.get(&claim).await?.uid();
-    let episode = Episode::begin(cluster, "the volume of a standby lost");
     cluster.show(&["delete", "pvc", &claim, "--wait=false"]).await?;
-    cluster.show(&["delete", "pod", &standby, "--wait=false"]).await?;
+    cluster.show(&["delete", "pod", pod, "--wait=false"]).await?;
     let is_another = |claim: Option<&PersistentVolumeClaim>| claim.is_some_and(|claim| claim.uid() != lost);
     timeout(PATIENCE, await_condition(claims, &claim, is_another))
         .await
         .context("the volume is not replaced")??;
-    episode.end(cluster).await?;
-    // Only WAL after the newest backup has to be replayed.
-    let newest = newest_backup(cluster).await?;
-    let log = cluster.kubectl(&["logs", &standby, "--container=multipooler"]).await?;
-    ensure!(log.contains(&format!("\"backup_id\":\"{newest}\"")), "it did not begin with {newest}");
-    cluster.report.note(&format!("{standby} began with backup {newest}, the newest"));
-    cluster.show_recovery(&standby).await?;
-    cluster.copied_to(&standby).await
+    Ok(())
+}
+
+/// What pgBackRest has logged during the first copy of an instance.
+pub async fn copy_log(cluster: &Cluster, pod: &str) -> anyhow::Result<String> {
+    cluster.kubectl(&["logs", pod, "--container=copy-data"]).await
 }
 
 /// Time for the failed rewind of an instance, and for the wait before its volume is replaced.

@@ -1,0 +1,174 @@
+//! Repositories that are lost, or that move.
+
+use std::path::Path;
+
+use anyhow::{Context, bail, ensure};
+use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use kube::ResourceExt;
+use kube::runtime::wait::await_condition;
+use multigres_crds::v1alpha1::MultiShard;
+use testbed::{Node, Plugin};
+use tokio::time::timeout;
+
+use super::backups::{backed_up, full_backup};
+use super::failover::primary;
+use super::new_bucket::new_database;
+use super::plugin::run;
+use super::restore::{archive, bucket, delete, has_words, manifest, read, without_drills};
+use super::volumes::lose_volume;
+use crate::bench::{Bench, OPERATOR, STAYS};
+use crate::buckets::{files, serve_buckets};
+use crate::cluster::{Cluster, Manifest, PATIENCE, Seen, create_namespace};
+use crate::episode::Episode;
+
+/// An emptied repository is reported, and a new instance does not start it with an empty database. The plugin starts
+/// it again from the running database.
+pub async fn a_lost_repository_is_started_again(bench: &mut Bench) -> anyhow::Result<()> {
+    let cluster = alone(bench, on_a_volume("emptied")).await?;
+    full_backup(&cluster, "before-the-loss").await?;
+    let seen = backed_up(&cluster).await?;
+    let (leader, standby) = seen.primary().zip(seen.standby()).context("no primary and standby")?;
+    let episode = Episode::begin(&cluster, "the repository and the volume of a standby lost");
+    cluster.show(&["exec", leader, "-c", "multipooler", "--", "sh", "-c", "rm -rf /backups/*"]).await?;
+    cluster.local_sql(leader, "select pg_switch_wal()").await?;
+    let lost = cluster.until("RepositoryMissing", |seen| seen.shard_reports("RepositoryMissing")).await?;
+    ensure!(lost.backups().recoverable.is_empty(), "lost backups are offered: {:?}", lost.backups());
+
+    lose_volume(&cluster, &standby).await?;
+    cluster.until("CopyFailed", |seen| seen.shard_reports("CopyFailed")).await?;
+    let written = cluster.exec(leader, &["find", "/backups", "-name", "*.info"]).await?;
+    ensure!(written.trim().is_empty(), "a repository was started without a request: {written}");
+
+    let plugin = Plugin::new("multigres", Path::new(OPERATOR), bench.node.kubeconfig())?;
+    let started = run(&cluster, &plugin, &["backup", "emptied/orders", "--new-repository"]);
+    timeout(PATIENCE, started).await.context("the backup into a new repository does not end")??;
+    episode.end(&cluster).await?;
+    cluster.copied_to(&standby).await?;
+    all_rows_are_restored(&bench.node, &cluster).await?;
+    drop(cluster);
+    bench.discard_cluster().await
+}
+
+/// Backups move from a volume to a bucket, whose name is wrong at first. Something can be restored all the time.
+pub async fn backups_move_to_a_bucket(bench: &mut Bench) -> anyhow::Result<()> {
+    let mut cluster = alone(bench, on_a_volume("moved")).await?;
+    full_backup(&cluster, "before-the-move").await?;
+    let seen = backed_up(&cluster).await?;
+    let shard = seen.shard().context("there is a shard")?;
+    let (name, volume) = (shard.name_any(), shard.spec.names().backup());
+    let episode = Episode::begin(&cluster, "backups moved from a volume to a bucket");
+    let emptied = await_condition(cluster.api::<MultiShard>(), &name, offers_nothing);
+    tokio::select! {
+        shard = emptied => bail!("nothing could be restored during the move: {:?}", shard?.map(|shard| shard.status)),
+        moved = move_backups(&mut cluster) => moved?,
+    }
+    episode.end(&cluster).await?;
+    let stored = files(&bench.node.kubectl(), "moved").await?;
+    ensure!(stored.contains("backup.manifest"), "the bucket has no backup: {stored}");
+    let former = cluster.api::<PersistentVolumeClaim>().get_opt(&volume).await?;
+    ensure!(former.is_some_and(|claim| claim.metadata.deletion_timestamp.is_none()), "{volume} was deleted");
+    all_rows_are_restored(&bench.node, &cluster).await?;
+    drop(cluster);
+    bench.discard_cluster().await
+}
+
+async fn move_backups(cluster: &mut Cluster) -> anyhow::Result<()> {
+    let (good, bad) = ("bucket: backups", "bucket: absent");
+    let location = format!("{STAYS}\n        backup: {{{}}}", bucket("s3-keys").replace(good, bad));
+    let before = cluster.see().await?;
+    cluster.change(&[(STAYS, &location)]).await?;
+    cluster.until("BucketUnusable", |seen| seen.shard_reports("BucketUnusable")).await?;
+    cluster.advance(250).await?;
+    let stopped = cluster.see().await?;
+    let replaced: Vec<String> = before
+        .pods
+        .iter()
+        .filter(|pod| stopped.pods.iter().all(|now| now.uid() != pod.uid()))
+        .map(ResourceExt::name_any)
+        .collect();
+    ensure!(
+        replaced.len() == 1 && stopped.primary() == before.primary(),
+        "not only one standby was replaced: {replaced:?}"
+    );
+    ensure!(!is_in_bucket(&stopped), "status.repository names a bucket that does not exist");
+
+    cluster.change(&[(bad, good)]).await?;
+    cluster.within(2 * PATIENCE, "status.repository names the bucket", is_in_bucket).await?;
+    backed_up(cluster).await.map(drop)
+}
+
+fn offers_nothing(shard: Option<&MultiShard>) -> bool {
+    let backups = shard.and_then(|shard| shard.status.as_ref()?.backup.as_ref());
+    backups.is_none_or(|backups| backups.recoverable.is_empty())
+}
+
+fn is_in_bucket(seen: &Seen) -> bool {
+    seen.shard_status().repository.is_some_and(|repository| repository.s3.is_some())
+}
+
+/// Restores another cluster without a target, which must have all writes that were acknowledged so far.
+async fn all_rows_are_restored(node: &Node, source: &Cluster) -> anyhow::Result<()> {
+    let rows = keep_journal(source).await?;
+    archive(source, &primary(source).await?).await?;
+    backed_up(source).await?;
+    journal_is_restored(node, source, "", rows).await
+}
+
+/// Copies the acknowledged rows to another table, and returns their number. The client of a restored cluster would write
+/// missing rows of the journal again.
+pub async fn keep_journal(cluster: &Cluster) -> anyhow::Result<usize> {
+    let rows = cluster.journal.acknowledged();
+    let keep = format!("create table kept as select * from journal where number >= 0 and number < {rows}");
+    cluster.local_sql(&primary(cluster).await?, &keep).await?;
+    Ok(usize::try_from(rows)?)
+}
+
+/// Restores another cluster, checks that it has the rows of [`keep_journal`], and deletes it.
+pub async fn journal_is_restored(
+    node: &Node,
+    source: &Cluster,
+    target: &str,
+    rows: usize,
+) -> anyhow::Result<()> {
+    let copy = Cluster::serving(node, &source.report, copy_of(source, target)).await?;
+    let kept = read(&copy, "select count(*) from kept").await?;
+    ensure!(has_words(&kept, &[rows]), "the restored database has not {rows} rows: {kept}");
+    source.report.note(&format!("the restored database has all {rows} rows"));
+    delete(copy).await?;
+    source
+        .kubectl(&["wait", "--for=delete", "pod,pdb", "-l", "multigres.com/cluster=copy", "--timeout=4m"])
+        .await
+        .map(drop)
+}
+
+/// A cluster that is restored from another one to a target.
+pub fn copy_of(source: &Cluster, target: &str) -> Manifest {
+    let copy = without_drills(manifest("copy", target));
+    let text =
+        copy.text.replace("two-cells", source.manifest.cluster).replace("users_db", source.manifest.database);
+    Manifest { text, ..copy }
+}
+
+/// Replaces all clusters by this one and an S3 server. The caller must discard them, because the next cluster of the
+/// bench creates the namespace itself.
+pub async fn alone(bench: &mut Bench, manifest: Manifest) -> anyhow::Result<Cluster> {
+    bench.discard_cluster().await?;
+    create_namespace(&bench.node, manifest.namespace).await?;
+    serve_buckets(&bench.node.kubectl(), &bench.report).await?;
+    Cluster::applied(&bench.node, &bench.report, manifest).await
+}
+
+/// A cluster with three instances, and backups in a bucket.
+pub fn in_a_bucket(name: &'static str) -> Manifest {
+    let manifest = new_database(name, ("replica: {replicas: 1}", "replica: {replicas: 2}"));
+    let text = manifest.text.replace("        pools:\n", &format!("        {STAYS}\n        pools:\n"));
+    Manifest { text, ..manifest }
+}
+
+/// A cluster with three instances, and backups on a volume.
+pub fn on_a_volume(name: &'static str) -> Manifest {
+    let mut manifest = in_a_bucket(name);
+    let location = manifest.text.find("backup:\n").unwrap()..manifest.text.find(STAYS).unwrap();
+    manifest.text.replace_range(location, "");
+    manifest
+}

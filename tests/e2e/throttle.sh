@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# Runs on a test node, and slows down the workers of pgBackRest's command $1, so that they write about $2 bytes per second.
+# Prints a line when it has found new workers. When its input ends, they run freely again.
+set -u
+
+# Sets $bytes to what the workers have written.
+count() {
+    bytes=0
+    for pid in "${workers[@]}"; do
+        { read -r _ && read -r _ written && bytes=$((bytes + written)); } <"/proc/$pid/io"
+    done
+}
+
+pause() {
+    read -r -t "$1" _
+    [ $? -gt 128 ] || exit 0
+}
+
+workers=() known='' before=0 since=0 ran=0
+trap 'kill -s CONT "${workers[@]}"' EXIT
+# A worker may end at any time.
+exec 2>/dev/null
+# On a busy node, the workers would finish while this script waits for a core.
+renice -n -20 -p $$ >/dev/null
+while pause 0.05; do
+    # The brackets keep grep from finding itself.
+    mapfile -t workers < <(grep -lsxz "$1:loca[l]" /proc/[0-9]*/cmdline | cut -d / -f 3)
+    [ "${#workers[@]}" != 0 ] || continue
+    kill -s STOP "${workers[@]}"
+    count
+    if [ "${workers[*]}" != "$known" ]; then
+        known=${workers[*]} before=$bytes since=$SECONDS ran=$SECONDS
+        echo "$known"
+    fi
+    # pgBackRest gives up a connection that is silent for a minute.
+    if ((bytes - before < $2 * (SECONDS - since + 1) || SECONDS - ran >= 30)); then
+        ran=$SECONDS
+        kill -s CONT "${workers[@]}"
+        pause 0.005
+        kill -s STOP "${workers[@]}"
+    fi
+done
