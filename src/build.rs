@@ -15,7 +15,9 @@ pub mod secrets;
 mod bucket_check;
 mod container;
 mod direct;
+mod first_copy;
 mod hang;
+mod key_reload;
 mod manifest;
 mod multi_admin;
 mod multi_cell;
@@ -35,6 +37,7 @@ mod recovery;
 mod render;
 pub mod repository;
 pub mod restore;
+mod server_log;
 mod shard_map;
 mod topo_server;
 mod topology;
@@ -53,6 +56,7 @@ pub use observability::{METRICS_PORT, POD_MONITOR, SCRAPED_PORTS, TARGET_LABELS,
 pub use pod::{RESTARTED_AT, renewed};
 pub use pooler::{BACKUP_PATH, DATA, SOCKET_DIR};
 pub use render::{manifests, render, render_children};
+pub use server_log::LOG_VARIABLE;
 pub use topo_server::{etcd_settings, peers};
 
 /// Default DNS domain of a Kubernetes cluster.

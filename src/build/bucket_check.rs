@@ -2,7 +2,7 @@
 //!
 //! Poolers only log the errors of a bucket. If they find the backups of another database, they start from them, and
 //! write into the same archive. So an init container checks the bucket first. Its script is in the ConfigMap of the
-//! shard only until the shard has data, so no pod template changes when the check ends.
+//! shard only until the shard has data, and while its backups move. So no pod template changes when the check ends.
 
 use k8s_openapi::api::core::v1::Container;
 use multigres_crds::revision::Feature;
@@ -11,7 +11,7 @@ use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, S3Backup, Shard
 use super::container::container;
 use super::parameters::CONFIGURATION_PATH;
 use super::pooler::{CONFIGURATION, DATA, POOLER_DIR};
-use super::repository::Repository;
+use super::repository::{self, Repository};
 use super::{own_image, volume};
 
 /// Name of the init container. `observe/instance.rs` reads its message.
@@ -29,26 +29,38 @@ fn bucket(shard: &MultiShardSpec) -> Option<&S3Backup> {
     shard.backup.s3.as_ref().filter(|_| shard.pods.has(Feature::BucketCheck))
 }
 
-/// The script and its key, while a shard is new. The Job of a restore checks the bucket itself.
+/// True if the poolers of a shard are to create its data.
+pub fn is_new(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> bool {
+    shard.restore_from.is_none() && status.is_none_or(|status| status.initialized != Truth::True)
+}
+
+/// The script and its key, while a shard is new or its backups move. The Job of a restore checks the bucket itself.
 pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option<(&'static str, String)> {
-    let has_data = status.is_some_and(|status| status.initialized == Truth::True);
-    let is_new = !has_data && shard.restore_from.is_none();
-    bucket(shard).filter(|_| is_new).map(|_| (FILE, SCRIPT.to_owned()))
+    let (s3, is_new) = (bucket(shard)?, is_new(shard, status));
+    let place = shard.former_repository(status).map(|_| {
+        let (endpoint, prefix) = (repository::endpoint(s3), shard.backup_prefix(s3));
+        format!("{endpoint} {} {}/{prefix}/multigres", s3.region, s3.bucket).replace('\'', r"'\''")
+    });
+    let place = place.or_else(|| is_new.then(String::new))?;
+    Some((FILE, format!("IS_NEW={} MOVES_TO='{place}'\n{SCRIPT}", if is_new { "yes" } else { "" })))
 }
 
 /// The init container that runs the script, if it exists.
 pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool) -> Option<Container> {
-    // Like poolers, the check does not verify the certificate of an endpoint.
-    let s3 = S3Backup { ca_secret_ref: None, ..bucket(shard)?.clone() };
+    let mut s3 = bucket(shard)?.clone();
+    // The check verifies the certificate of an endpoint only if poolers do.
+    if !shard.pods.has(Feature::VerifiedBuckets) {
+        s3.ca_secret_ref = None;
+    }
+    let mut mounts =
+        vec![volume::mount(DATA, POOLER_DIR), volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH)];
+    mounts.extend(repository::authority(shard).map(|(_, mount)| mount));
     let repository = Repository::Bucket { prefix: shard.backup_prefix(&s3), s3 };
     let script = format!("{CONFIGURATION_PATH}/{FILE}");
     let check = Container {
         command: Some(vec!["sh".to_owned(), "-c".to_owned(), format!("[ ! -e {script} ] || sh {script}")]),
-        env: Some(repository.settings()),
-        volume_mounts: Some(vec![
-            volume::mount(DATA, POOLER_DIR),
-            volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH),
-        ]),
+        env: Some(repository.settings(shard)),
+        volume_mounts: Some(mounts),
         ..container(NAME, &pool.postgres.image, &pool.postgres.resources)
     };
     Some(own_image::with_programs(pool, check))
@@ -69,18 +81,29 @@ mod tests {
 
     /// Runs the script with a replacement of pgBackRest. Returns its message if it fails, and if it has written.
     fn check(list: &str, put: &str, existing: Option<&str>) -> (Option<String>, bool) {
+        check_after("IS_NEW=yes MOVES_TO=", list, put, existing)
+    }
+
+    /// The same, with this first line.
+    fn check_after(first: &str, list: &str, put: &str, existing: Option<&str>) -> (Option<String>, bool) {
         let directory = tempfile::tempdir().unwrap();
         let at = |name: &str| directory.path().join(name);
-        let program = format!("#!/bin/sh\ncase $1 in repo-ls) {list};; repo-put) {put}; touch put;; esac");
+        let remove = format!("[ ! -e data/locked ] || {{ {REFUSAL}; }}");
+        let program = format!(
+            "#!/bin/sh\ncase $1 in repo-ls) {list};; repo-put) {put}; touch put;; *) {remove};; esac"
+        );
+        let script = format!("{first}\n{SCRIPT}");
         fs::write(at("pgbackrest"), program).unwrap();
         fs::set_permissions(at("pgbackrest"), fs::Permissions::from_mode(0o755)).unwrap();
         fs::create_dir_all(at("data").join(existing.unwrap_or_default())).unwrap();
         fs::write(at("mark_bucket.sh"), "[ ! -e data/foreign ] || { echo It is marked.; exit 3; }").unwrap();
         let ended = Command::new("sh")
-            .args(["-c", &SCRIPT.replace("/data", "data").replace(CONFIGURATION_PATH, ".")])
+            .args(["-c", &script.replace("/data", "data").replace(CONFIGURATION_PATH, ".")])
             .current_dir(&directory)
             .env("PATH", format!(".:{}", std::env::var("PATH").unwrap()))
             .envs([
+                ("PGBACKREST_REPO1_S3_ENDPOINT", "e"),
+                ("PGBACKREST_REPO1_S3_REGION", "r"),
                 ("PGBACKREST_REPO1_S3_BUCKET", "b"),
                 ("PGBACKREST_REPO1_PATH", "/p"),
                 ("LAST_WORDS", "words"),
@@ -99,6 +122,7 @@ mod tests {
             (":", "exit 48", None, None, false),
             (REFUSAL, ":", None, Some(format!("its bucket cannot be read: {denied}.")), false),
             (":", REFUSAL, None, Some(format!("its bucket cannot be written: {denied}.")), false),
+            (":", ":", Some("locked"), Some(format!("its bucket refuses deletions: {denied}.")), true),
             ("echo archive", ":", None, Some("b/p has the backups of another database.".to_owned()), false),
             (":", ":", Some("foreign"), Some("It is marked.".to_owned()), true),
             ("echo backup", ":", Some("pg_data"), None, false),
@@ -107,6 +131,24 @@ mod tests {
             let (message, wrote) = check(list, put, existing);
             let first_sentence = message.map(|text| text.split_inclusive('.').next().unwrap().to_owned());
             assert_eq!((first_sentence, wrote), (problem, writes), "{list}; {put}; {existing:?}");
+        }
+    }
+
+    #[test]
+    fn a_move_is_checked_once_by_pods_with_the_new_place() {
+        for (place, passed, checks) in [
+            ("e r b/p", "", true),
+            ("e r b/p", "e r b/q", true),
+            ("e r b/p", "e r b/p", false),
+            ("f r b/p", "", false),
+        ] {
+            let first = format!("IS_NEW= MOVES_TO='{place}'; echo '{passed}' >data/bucket-checked");
+            assert_eq!(check_after(&first, ":", ":", Some("pg_data")), (None, checks), "{first}");
+            assert_eq!(
+                check_after(&first, "echo backup", ":", Some("pg_data")).0.is_some(),
+                checks,
+                "{first}"
+            );
         }
     }
 

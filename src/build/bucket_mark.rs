@@ -6,6 +6,7 @@
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 
 use super::Manifest;
+use super::pgbackrest::SETTINGS;
 use crate::topology::Owner;
 
 /// Exit code of the script if the prefix has the mark of another owner.
@@ -13,14 +14,13 @@ pub const FOREIGN: u8 = 3;
 /// Key of the script in the ConfigMap of a shard.
 const FILE: &str = "mark_bucket.sh";
 const SCRIPT: &str = concat!(include_str!("bucket_errors.sh"), include_str!("mark_bucket.sh"));
-/// The settings with which PostgreSQL archives its WAL.
-const ARCHIVE_SETTINGS: &str = "/data/pgbackrest/pgbackrest.conf";
 
-/// Adds the script to the ConfigMap of a new shard with a bucket. It is not built with the ConfigMap, because only a
-/// running operator knows its Kubernetes cluster.
+/// Adds the script to the ConfigMap of a shard that is new in its bucket. It is not built with the ConfigMap, because
+/// only a running operator knows its Kubernetes cluster.
 pub fn add_script(shard: &MultiShard, owner: &Owner, manifests: &mut [Manifest]) {
     let has_data = shard.status.as_ref().is_some_and(|status| status.initialized == Truth::True);
-    if has_data || shard.spec.backup.s3.is_none() {
+    let is_moving = shard.spec.former_repository(shard.status.as_ref()).is_some();
+    if (has_data && !is_moving) || shard.spec.backup.s3.is_none() {
         return;
     }
     let name = shard.spec.names().pg_hba();
@@ -37,7 +37,7 @@ fn for_new_shard(owner: &Owner) -> String {
 
 /// The script for a process of PostgreSQL.
 pub fn for_primary(owner: &Owner) -> String {
-    format!("OWNER={owner} IS_NEW=\nexport PGBACKREST_CONFIG={ARCHIVE_SETTINGS}\n{SCRIPT}")
+    format!("OWNER={owner} IS_NEW=\nexport PGBACKREST_CONFIG={SETTINGS}\n{SCRIPT}")
 }
 
 #[cfg(test)]
@@ -58,7 +58,7 @@ mod tests {
     const PGBACKREST: &str = r#"#!/bin/sh
 case $1 in
 repo-ls) ls "p/${2:-}" 2>/dev/null || true ;;
-repo-rm) rm -r "p/$3"; rmdir "p/${3%/*}" ;;
+repo-rm) [ "$2" = --recurse ] || exec test ! -e locked; rm -r "p/$3"; rmdir "p/${3%/*}" ;;
 *) eval "$DURING"; mkdir -p "${1#*=/}" ;;
 esac"#;
 
@@ -105,6 +105,7 @@ esac"#;
             ("own unmarked backups", &primary, "backup", "", 0, "ns_c_1"),
             ("nothing to write", &primary, "owner/ns_c_1/x", "exit 1", 0, "ns_c_1"),
             ("read-only", &primary, "", "exit 1", 1, ""),
+            ("no deletions", &new, "", "touch locked", 1, "ns_c_1"),
             ("another namespace", &new, "owner/other_c_1/x", "", FOREIGN, "other_c_1"),
             ("another Kubernetes", &primary, "backup owner/ns_c_2/x", "", FOREIGN, "ns_c_2"),
             ("half handed over", &primary, "owner/ns_c_1/x owner/ns_c_2/x", "", FOREIGN, "ns_c_1 ns_c_2"),
@@ -137,7 +138,7 @@ esac"#;
     }
 
     #[test]
-    fn only_new_shards_with_a_bucket_get_the_script() {
+    fn only_shards_that_are_new_in_a_bucket_get_the_script() {
         let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
         let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
         let scripts = |shard: &MultiShard| {
@@ -151,5 +152,8 @@ esac"#;
         assert_eq!(scripts(&shard), 1);
         shard.status = serde_json::from_value(json!({"initialized": "True"})).unwrap();
         assert_eq!(scripts(&shard), 0);
+        shard.status.as_mut().unwrap().repository =
+            serde_json::from_value(json!({"claim": {"name": "old"}})).unwrap();
+        assert_eq!(scripts(&shard), 1);
     }
 }

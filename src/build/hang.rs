@@ -147,6 +147,20 @@ mod tests {
         }
     }
 
+    #[test]
+    fn pgbackrest_listens_on_ipv6_if_the_pod_has_such_an_address() {
+        let (start, _) = WATCHDOG.split_once("\nfi\n").unwrap();
+        let start = start.replace("/proc/net/", "");
+        let script = format!("{start}\nfi\necho \"$PGBACKREST_TLS_SERVER_ADDRESS\"");
+        for (network, expected) in [("0000", "\n"), ("fe80", "\n"), ("fd00", "::\n"), ("2001", "::\n")] {
+            let directory = tempfile::tempdir().unwrap();
+            fs::write(directory.path().join("if_inet6"), format!("{network:0<31}1 02 40\n")).unwrap();
+            let mut shell = Command::new("sh");
+            shell.args(["-c", &script, "watchdog", "socket", "/s", "5432", "0"]).current_dir(&directory);
+            assert_eq!(shell.output().unwrap().stdout, expected.as_bytes(), "{network}");
+        }
+    }
+
     /// Output and exit code of the watchdog with these scripts. Its loops end with it, as in a container.
     fn watched(pgctld: &str, check: &str) -> (String, Option<i32>) {
         let container = Container {

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Marks the repository of a shard as that of $OWNER. $IS_NEW is not empty while the shard has no data. If the script fails,
+# Marks the repository of a shard as that of $OWNER. $IS_NEW is not empty until it has backups there. If the script fails,
 # it prints what to do. Its exit code is 3 if the repository has the mark of another owner.
 #
 # A mark is a directory owner/NAMESPACE_CLUSTER_KUBERNETES with any file in it. Buckets are not asked to compare and swap:
@@ -59,6 +59,10 @@ fi
 said=$(pgbackrest --repo1-path="$path/$entry" --pg1-path="$data" --lock-path="$work" --no-online stanza-create 2>&1) ||
     fail "its bucket cannot be written: $(cause). Allow the credentials to write to $path"
 look
-[ -n "$stranger" ] || exit 0
-pgbackrest repo-rm --recurse "$entry" >/dev/null 2>&1
-refuse
+if [ -n "$stranger" ]; then
+    pgbackrest repo-rm --recurse "$entry" >/dev/null 2>&1
+    refuse
+fi
+# Backups need the right to delete. The entry has further files.
+[ -z "$IS_NEW" ] || said=$(pgbackrest repo-rm "$entry/archive/multigres/archive.info.copy" 2>&1) ||
+    fail "its bucket refuses deletions: $(cause). Allow the credentials to delete in $path"

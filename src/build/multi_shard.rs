@@ -17,8 +17,8 @@ use super::pod::{annotate, renewed};
 use super::pooler::{self, Pooler};
 use super::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
 use super::{
-    Build, Environment, Manifest, Ownership, bucket_check, internal_tls, network_policy, parameters,
-    recovery, shard_map, volume,
+    Build, Environment, Manifest, Ownership, bucket_check, first_copy, internal_tls, network_policy,
+    parameters, recovery, shard_map, volume,
 };
 
 impl Build for MultiShard {
@@ -92,8 +92,10 @@ impl<'a> ShardBuilder<'a> {
         let files =
             [(pooler::PG_HBA_FILE, pooler::PG_HBA), (recovery::RESTORE_WAL_FILE, recovery::RESTORE_WAL)];
         let files = files.map(|(name, text)| (name, text.to_owned())).into_iter();
-        let files =
-            files.chain(parameters::files(self.spec)).chain(bucket_check::file(self.spec, self.status));
+        let files = files
+            .chain(parameters::files(self.spec))
+            .chain(bucket_check::file(self.spec, self.status))
+            .chain(first_copy::file(self.spec, self.status));
         ConfigMap {
             metadata: self.metadata(self.names().pg_hba()),
             data: Some(files.map(|(name, text)| (name.to_owned(), text)).collect()),
@@ -171,7 +173,8 @@ impl<'a> PoolBuilder<'a> {
         };
         let mut template = pooler.template();
         if let Some(status) = self.shard.status {
-            let bucket = status.bucket_credentials.as_ref();
+            let bucket =
+                status.bucket_credentials.as_ref().filter(|_| !shard.pods.has(Feature::BucketKeyReload));
             annotate(&mut template, renewed::PASSWORD, status.password_version.as_ref());
             annotate(&mut template, renewed::BUCKET, bucket.and_then(|secret| secret.renewed.as_ref()));
             internal_tls::annotate_renewal(&mut template, status.internal_certificate.as_ref());

@@ -10,6 +10,8 @@ use super::container::{env, with_script_before};
 use super::ports::PGBACKREST;
 use super::{Environment, volume};
 
+/// The settings with which PostgreSQL archives its WAL. The pooler writes them.
+pub const SETTINGS: &str = "/data/pgbackrest/pgbackrest.conf";
 /// Common name of the certificate. Multigres v0.1.0 accepts no other, and expects it in the names of the files.
 const NAME: &str = "pgbackrest";
 const CERTIFICATE: &str = "pgbackrest-tls";

@@ -23,8 +23,8 @@ use super::ports::{
     EXPORTER_METRICS, PGBACKREST, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP, POSTGRES,
 };
 use super::{
-    Environment, bucket_check, direct, hang, internal_tls, own_image, pgbackrest, pgpass, pre_stop, recovery,
-    topology, volume,
+    Environment, bucket_check, direct, first_copy, hang, internal_tls, key_reload, own_image, pgbackrest,
+    pgpass, pre_stop, recovery, repository, server_log, topology, volume,
 };
 
 /// Mount path of a shard's backup volume, which is also the `path` in the topology's Database record.
@@ -55,7 +55,8 @@ const PGDATA: &str = "/data/pg_data";
 /// Directory of the socket through which the containers of a pod reach PostgreSQL.
 pub const SOCKET_DIR: &str = "/data/pg_sockets";
 const PGCTLD_SOCKET: &str = "/data/pgctld.sock";
-const BACKUPS: &str = "backups";
+/// Name of the backup volume.
+pub const BACKUPS: &str = "backups";
 /// Name of the volume with the shard's ConfigMap, for pgctld and PostgreSQL.
 pub const CONFIGURATION: &str = "pg-hba";
 pub const PASSWORD: &str = "password";
@@ -107,7 +108,8 @@ impl<'a> Pooler<'a> {
         let exporter = self.shard.postgres_exporter.as_ref().map(|exporter| self.exporter(exporter));
         let init_containers = own_image::init_containers(pool)
             .into_iter()
-            .chain(bucket_check::init_container(self.shard, pool));
+            .chain(bucket_check::init_container(self.shard, pool))
+            .chain(first_copy::init_container(self.shard, pool));
         Pod {
             settings,
             placement: pool.placement.as_deref(),
@@ -154,6 +156,7 @@ impl<'a> Pooler<'a> {
         mounts.push(volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH));
         mounts.push(volume::mount(SHARED_MEMORY, "/dev/shm"));
         mounts.extend(direct::mount(self.shard));
+        mounts.extend(key_reload::volume(self.shard).map(|(_, mount)| mount));
         let mut ports = vec![
             port("postgres", POSTGRES),
             port("pgctld-http", PGCTLD_HTTP),
@@ -180,10 +183,14 @@ impl<'a> Pooler<'a> {
         if self.shard.pods.has(Feature::Watchdog) {
             container = hang::with_watchdog(container, PGCTLD_SOCKET, SOCKET_DIR, &port_text);
         }
+        if self.shard.pods.has(Feature::ContainerLog) {
+            container = server_log::with_copy(container);
+        }
         own_image::with_programs(self.pool, parameters::with_script(self.shard, container))
     }
 
-    /// The liveness probe of pgctld. It also updates the password file, and reloads the certificates of pgBackRest.
+    /// The liveness probe of pgctld. It also updates the password file and the keys of the bucket, and reloads
+    /// certificates.
     fn pgctld_liveness(&self) -> Probe {
         let port = POSTGRES.to_string();
         let mut probe = if self.shard.pods.has(Feature::HangProbes) || self.shard.certificate().is_some() {
@@ -199,6 +206,9 @@ impl<'a> Pooler<'a> {
         }
         if self.shard.certificate().is_some() {
             probe = direct::reloading(probe);
+        }
+        if key_reload::volume(self.shard).is_some() {
+            probe = key_reload::updating(probe);
         }
         probe
     }
@@ -291,6 +301,7 @@ impl<'a> Pooler<'a> {
     fn shared_env(&self) -> Vec<EnvVar> {
         let mut shared = vec![env("PGDATA", PGDATA), env("POSTGRES_PASSWORD_FILE", PASSWORD_FILE)];
         shared.extend(self.shard.backup.s3.iter().flat_map(s3_credentials));
+        shared.extend(repository::verification(self.shard));
         shared
     }
 
@@ -300,7 +311,9 @@ impl<'a> Pooler<'a> {
         let backups = backups.map(|_| volume::mount(BACKUPS, BACKUP_PATH));
         let password = volume::mount_read_only(PASSWORD, PASSWORD_PATH);
         let certificate = self.shard.is_backed_up_by_standbys().then(pgbackrest::certificate_mount);
-        [volume::mount(DATA, POOLER_DIR), password].into_iter().chain(backups).chain(certificate).collect()
+        let authority = repository::authority(self.shard).map(|(_, mount)| mount);
+        let always = [volume::mount(DATA, POOLER_DIR), password];
+        always.into_iter().chain(backups).chain(certificate).chain(authority).collect()
     }
 
     fn volumes(&self) -> Vec<Volume> {
@@ -327,6 +340,8 @@ impl<'a> Pooler<'a> {
                 SecretKeyReference { name: names.monitor(), key: defaults::PASSWORD_KEY.to_owned() };
             volumes.push(volume::optional_secret_key(MONITOR_PASSWORD, &password, "password"));
         }
+        volumes.extend(key_reload::volume(self.shard).map(|(volume, _)| volume));
+        volumes.extend(repository::authority(self.shard).map(|(volume, _)| volume));
         volumes.extend(own_image::volume(self.pool));
         volumes.extend(direct::volume(self.shard));
         volumes.extend(topology::volumes(&self.shard.global_topology));

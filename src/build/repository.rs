@@ -2,7 +2,10 @@
 
 use k8s_openapi::api::core::v1::{EnvVar, Volume, VolumeMount};
 use multigres_crds::labels::Labels;
-use multigres_crds::v1alpha1::{AccessMode, MultiShardSpec, S3Backup, StringMap};
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::{
+    AccessMode, MultiShard, MultiShardSpec, RestoreRepository, S3Backup, StringMap,
+};
 
 use super::container::{env, literal};
 use super::pooler::{BACKUP_PATH, s3_credentials};
@@ -10,6 +13,9 @@ use super::volume;
 
 /// Name of the volume with the repository from which a backup is restored. It is mounted read-only.
 pub(super) const SOURCE: &str = "source";
+/// Name of the volume of an instance with the authority of its bucket.
+const CA: &str = "bucket-ca";
+const CA_FILE: &str = "ca.crt";
 const CA_PATH: &str = "/var/run/secrets/repository";
 
 /// Location of a shard's backups.
@@ -47,9 +53,24 @@ impl Repository {
         Self::Volume { claim: names.backup(), path: None, beside }
     }
 
-    /// Settings of pgBackRest. For a bucket, they are the same as those of Multigres v0.1.0.
-    pub(super) fn settings(&self) -> Vec<EnvVar> {
-        let option = |name: &str, value: &str| env(&format!("PGBACKREST_REPO1_{name}"), &literal(value));
+    /// The location that has this shard's backups now: the former one while they move.
+    pub fn with_backups(shard: &MultiShard) -> Self {
+        let spec = &shard.spec;
+        match spec.former_repository(shard.status.as_ref()) {
+            Some(RestoreRepository { s3: Some(s3), .. }) => {
+                Self::Bucket { s3: s3.clone(), prefix: spec.backup_prefix(s3) }
+            }
+            Some(RestoreRepository { claim: Some(claim), .. }) => {
+                // The spec no longer says if several nodes can mount the volume.
+                let beside = Some(Labels::of_shard(&spec.names()).selector());
+                Self::Volume { claim: claim.name.clone(), path: claim.path.clone(), beside }
+            }
+            _ => Self::of(spec),
+        }
+    }
+
+    /// Settings of pgBackRest in a pod of this shard. They address a bucket as Multigres v0.1.0 does.
+    pub(super) fn settings(&self, shard: &MultiShardSpec) -> Vec<EnvVar> {
         let (s3, prefix) = match self {
             Self::Volume { path, .. } => {
                 let path = path.as_deref().unwrap_or_default().trim_matches('/');
@@ -65,15 +86,10 @@ impl Repository {
             option("BUNDLE", "y"),
             option("BLOCK", "y"),
         ];
-        match &s3.endpoint {
-            Some(endpoint) => {
-                settings.extend([option("S3_ENDPOINT", endpoint), option("S3_URI_STYLE", "path")]);
-                settings.push(match &s3.ca_secret_ref {
-                    Some(_) => option("STORAGE_CA_FILE", &format!("{CA_PATH}/ca.crt")),
-                    None => option("STORAGE_VERIFY_TLS", "n"),
-                });
-            }
-            None => settings.push(option("S3_ENDPOINT", &format!("s3.{}.amazonaws.com", s3.region))),
+        settings.push(option("S3_ENDPOINT", &endpoint(s3)));
+        if s3.endpoint.is_some() {
+            settings.push(option("S3_URI_STYLE", "path"));
+            settings.extend(tls_settings(s3, shard));
         }
         settings.extend(s3_credentials(s3));
         settings
@@ -87,9 +103,45 @@ impl Repository {
                 Some((volume::claimed(name, claim.clone()), mount(name, BACKUP_PATH)))
             }
             Self::Bucket { s3, .. } => {
-                let secret = s3.endpoint.as_ref().and(s3.ca_secret_ref.as_ref())?;
-                Some((volume::secret(name, &secret.name), volume::mount_read_only(name, CA_PATH)))
+                Some((volume::secret(name, ca_secret(s3)?), volume::mount_read_only(name, CA_PATH)))
             }
         }
     }
+}
+
+/// The server of a bucket.
+pub(super) fn endpoint(s3: &S3Backup) -> String {
+    s3.endpoint.clone().unwrap_or_else(|| format!("s3.{}.amazonaws.com", s3.region))
+}
+
+/// Settings that override the file of a pooler, which accepts any certificate from an endpoint.
+pub(super) fn verification(shard: &MultiShardSpec) -> Vec<EnvVar> {
+    let applies = |s3: &&S3Backup| s3.endpoint.is_some() && shard.pods.has(Feature::VerifiedBuckets);
+    shard.backup.s3.iter().filter(applies).flat_map(|s3| tls_settings(s3, shard)).collect()
+}
+
+/// The volume with the authority of the bucket and its mount, if the instances of a shard need one.
+pub(super) fn authority(shard: &MultiShardSpec) -> Option<(Volume, VolumeMount)> {
+    let s3 = shard.backup.s3.as_ref().filter(|_| shard.pods.has(Feature::VerifiedBuckets))?;
+    let certificate = volume::secret_keys(CA, ca_secret(s3)?.to_owned(), &[CA_FILE.to_owned()]);
+    Some((certificate, volume::mount_read_only(CA, CA_PATH)))
+}
+
+/// Name of the Secret with the authority of an endpoint, if it is used.
+fn ca_secret(s3: &S3Backup) -> Option<&str> {
+    let is_used = s3.endpoint.is_some() && s3.insecure_skip_verify != Some(true);
+    s3.ca_secret_ref.as_ref().filter(|_| is_used).map(|secret| secret.name.as_str())
+}
+
+/// How a pod of this shard verifies an endpoint. Older revisions do so only with an authority.
+fn tls_settings(s3: &S3Backup, shard: &MultiShardSpec) -> Vec<EnvVar> {
+    let file = ca_secret(s3).map(|_| option("STORAGE_CA_FILE", &format!("{CA_PATH}/{CA_FILE}")));
+    if shard.pods.has(Feature::VerifiedBuckets) && s3.insecure_skip_verify != Some(true) {
+        return file.into_iter().chain([option("STORAGE_VERIFY_TLS", "y")]).collect();
+    }
+    vec![file.unwrap_or_else(|| option("STORAGE_VERIFY_TLS", "n"))]
+}
+
+fn option(name: &str, value: &str) -> EnvVar {
+    env(&format!("PGBACKREST_REPO1_{name}"), &literal(value))
 }

@@ -35,7 +35,12 @@ use super::{Manifest, own_image, recovery, volume};
 pub const REQUEST: &str = "multigres.com/restore";
 
 /// The script with all parts of a restore and of a drill.
-const SCRIPT: &str = concat!(include_str!("bucket_keys.sh"), include_str!("restore.sh"));
+const SCRIPT: &str = concat!(
+    include_str!("bucket_keys.sh"),
+    include_str!("progress.sh"),
+    include_str!("fetch.sh"),
+    include_str!("restore.sh")
+);
 /// Exit code of the script if another attempt would fail in the same way.
 const REFUSED: i32 = 75;
 /// Number of further attempts of a restore, which take about ten minutes.
@@ -97,7 +102,7 @@ pub fn drill(shard: &MultiShard) -> Vec<Manifest> {
     let Some(work) = Work::of(shard, shard.spec.names().drill(), RETRIES_OF_DRILL) else {
         return Vec::new();
     };
-    let source = Repository::of(&shard.spec);
+    let source = Repository::with_backups(shard);
     let drill = work.container("drill", &source, SOURCE, target(None));
     let volumes = source.volume(SOURCE).into_iter().map(|(volume, _)| volume).collect();
     work.manifests(&source, Vec::new(), drill, volumes)
@@ -156,7 +161,7 @@ impl<'a> Work<'a> {
         let container = Container {
             command: Some(command.into()),
             args: Some([part.to_owned()].into_iter().chain(options).collect()),
-            env: Some(settings.chain(repository.settings()).collect()),
+            env: Some(settings.chain(repository.settings(&self.shard.spec)).collect()),
             volume_mounts: Some(mounts),
             ..container(part, &self.pool.postgres.image, &self.pool.postgres.resources)
         };

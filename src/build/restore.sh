@@ -170,9 +170,7 @@ unread() {
 replay() {
     if [ "$(cat "$STATE/fetched" 2>/dev/null)" != "$*" ]; then
         rm -f "$STATE/fetched" "$SERVER_LOG"
-        # pgBackRest resumes only in a directory that it recognizes.
-        [ -f "$PGDATA/PG_VERSION" ] || [ -f "$PGDATA/backup.manifest" ] || rm -rf "$PGDATA"
-        pgbackrest --delta "$@" restore
+        fetch "$@"
         # The source continues to archive. The replay must reach at least the segment that is the newest now.
         pgbackrest --log-level-console=off info | sed -n 's|^ *wal archive min/max .*/||p' | tail -n 1 >"$STATE/newest"
         line "$*" >"$STATE/fetched"

@@ -1,5 +1,6 @@
 //! Compares the objects of the sample clusters with golden files, and has helpers for other tests.
 
+mod buckets;
 mod coverage;
 mod etcd;
 mod internal_tls;

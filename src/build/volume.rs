@@ -32,7 +32,11 @@ pub fn secret_key(name: &str, secret: &SecretKeyReference, path: &str) -> Volume
 /// Like [`secret_key`], but the pod starts even if the Secret does not exist. Kubernetes adds the file once it
 /// does.
 pub fn optional_secret_key(name: &str, secret: &SecretKeyReference, path: &str) -> Volume {
-    let volume = secret_key(name, secret, path);
+    optional(secret_key(name, secret, path))
+}
+
+/// Lets a pod start even if the Secret of a volume, or one of its keys, does not exist.
+pub fn optional(volume: Volume) -> Volume {
     let source = volume.secret.map(|source| SecretVolumeSource { optional: Some(true), ..source });
     Volume { secret: source, ..volume }
 }

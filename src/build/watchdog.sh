@@ -5,6 +5,11 @@
 socket=$1 directory=$2 port=$3 words=$4
 shift 4
 
+# pgctld lets pgBackRest's server listen only on IPv4. `::` serves both families. Link-local and loopback addresses do not count.
+if grep -qsv '^fe[89ab]\|^0\{31\}1' /proc/net/if_inet6; then
+  export PGBACKREST_TLS_SERVER_ADDRESS=::
+fi
+
 # As a container's first process, pgctld would reap its own children too early, and take a good `pg_rewind` or `pg_ctl`
 # for a failed one. So this shell stays, and reaps orphans while it waits.
 (

@@ -19,5 +19,11 @@ if [ "$1" = start ]; then
     for limit in $limits; do
         [ "$(postgres -C "${limit%=*}" -D "$PGDATA")" -ge "${limit#*=}" ] || set -- "$@" -o "-c $limit"
     done
+
+    if [ -n "${POSTGRESQL_LOG:-}" ]; then
+        # The last option counts. pgctld names a file in the data, which would be part of each backup.
+        set -- "$@" -l "$POSTGRESQL_LOG"
+        rm -f "$PGDATA/postgresql.log"
+    fi
 fi
 exec pg_ctl "$@"

@@ -35,6 +35,7 @@ fn pgctld_is_installed_into_images_without_it() {
         let expected = [
             ("install-pgctld", defaults::POSTGRES_IMAGE),
             ("check-image", "postgres:15.3"),
+            ("copy-data", "postgres:15.3"),
             ("pgctld", "postgres:15.3"),
         ];
         assert_eq!(init_containers(&pod), expected);
@@ -44,7 +45,7 @@ fn pgctld_is_installed_into_images_without_it() {
         assert_eq!(start.last().unwrap(), "/multigres/bin/pgctld");
         // The watchdog has the programs on its path, and renews the certificate of pgBackRest's server.
         assert!(start.iter().any(|word| word.contains("/multigres/lib/pgbackrest server ")), "{start:?}");
-        for name in ["install-pgctld", "check-image", "pgctld"] {
+        for name in ["install-pgctld", "check-image", "copy-data", "pgctld"] {
             let container = container(&pod, name);
             assert_eq!(mount_path(container, "multigres"), Some("/multigres"), "{name}");
             assert_eq!(container.resources, pgctld.resources, "{name}");
@@ -72,6 +73,6 @@ fn existing_clusters_without_a_pgctld_image_are_unchanged() {
     stored.spec.databases.as_mut().unwrap().images = None;
     for set in pools(&rendered(&stored)) {
         let pod = set.spec.unwrap().template.spec.unwrap();
-        assert_eq!(init_containers(&pod), [("pgctld", "postgres:15.3")]);
+        assert_eq!(init_containers(&pod), [("copy-data", "postgres:15.3"), ("pgctld", "postgres:15.3")]);
     }
 }

@@ -43,8 +43,8 @@ const WATCH_SECONDS: u32 = 30;
 
 /// Show the logs of all components on one time line
 ///
-/// PostgreSQL writes its own log to the volume of each instance. This command reads it there, which needs the right to
-/// execute commands in pods.
+/// PostgreSQL's lines are in the log of the container pgctld. With --component postgresql, and before workloadRevision 6,
+/// this command reads them from the volume of each instance, which needs the right to execute commands in pods.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// CLUSTER, or CLUSTER/DATABASE for the pods of one database
@@ -85,7 +85,10 @@ fn components() -> impl Iterator<Item = &'static str> {
 /// The logs of a pod that are shown.
 fn wanted(pod: &Pod, component: Option<&str>) -> Vec<Source> {
     match component {
-        None => sources(pod).into_iter().chain(source::postgresql(pod)).collect(),
+        None => {
+            let file = source::postgresql(pod).filter(|file| file.copied_file.is_none());
+            sources(pod).into_iter().chain(file).collect()
+        }
         Some(POSTGRESQL) => source::postgresql(pod).into_iter().collect(),
         Some(_) => sources(pod),
     }
@@ -357,5 +360,11 @@ mod tests {
             let sources: Vec<String> = wanted(&pod, component).iter().map(ToString::to_string).collect();
             assert_eq!(sources, expected);
         }
+
+        let variable = serde_json::json!({ "name": crate::build::LOG_VARIABLE, "value": "/log" });
+        let spec = serde_json::json!({ "containers": [], "initContainers": [{ "name": "pgctld", "env": [variable] }] });
+        let copying = Pod { spec: serde_json::from_value(spec).unwrap(), ..pod };
+        assert!(!wanted(&copying, None).iter().any(Source::is_file), "no line is shown twice");
+        assert_eq!(wanted(&copying, Some(POSTGRESQL))[0].copied_file.as_deref(), Some("/log"));
     }
 }

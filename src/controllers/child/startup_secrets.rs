@@ -11,6 +11,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::Resource;
 use multigres_certs::Credentials;
 use multigres_crds::kind::StoredObject;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, MultiCell, MultiShard, ReadSecret};
 use multigres_planner::Reason;
 use multigres_planner::logins::secret_digest;
@@ -59,10 +60,12 @@ pub async fn bucket_credentials(shard: &MultiShard, cx: &Context) -> Option<Read
     let before = shard.status.as_ref().and_then(|status| status.bucket_credentials.as_ref());
     let s3 = shard.spec.backup.s3.as_ref().filter(|_| !shard.spec.paused);
     let Some(secret) = s3.and_then(|s3| s3.credentials_secret_ref.as_ref()) else { return before.cloned() };
-    let event = (
-        EventReason::CredentialsChanged,
-        "instances are replaced one at a time, so that backups use the new credentials",
-    );
+    let effect = if shard.spec.pods.has(Feature::BucketKeyReload) {
+        "instances use the new credentials without a restart"
+    } else {
+        "instances are replaced one at a time, so that backups use the new credentials"
+    };
+    let event = (EventReason::CredentialsChanged, effect);
     let reading = check(shard, cx, &cx.children.read_secrets, &secret.name, before, event, of_bucket).await;
     reading.map(|reading| reading.secret).or_else(|| before.cloned())
 }

@@ -14,9 +14,9 @@ use super::source::Source;
 use crate::cli::ctl::kubectl;
 use crate::cli::ctl::session::Session;
 
-/// Path of the log in the container that runs PostgreSQL.
+/// Path of the log in the container that runs PostgreSQL, before revision 6.
 const FILE: &str = "/data/pg_data/postgresql.log";
-/// Maximum number of earlier lines. There is a limit because old lines are never removed.
+/// Maximum number of earlier lines. There is a limit because that file grows without one.
 const MOST: i64 = 100_000;
 /// Longest time to read the earlier lines.
 const READ_TIMEOUT: Duration = Duration::from_mins(1);
@@ -90,7 +90,7 @@ pub fn follow(session: &Session, source: Source, after: Option<Timestamp>) -> Lo
 
 fn command(session: &Session, source: &Source, options: &[&str]) -> std::process::Command {
     let mut tail = kubectl::exec(session, &source.pod, &[]);
-    tail.arg("tail").args(options).arg(FILE);
+    tail.arg("tail").args(options).arg(source.copied_file.as_deref().unwrap_or(FILE));
     tail
 }
 

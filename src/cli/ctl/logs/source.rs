@@ -5,6 +5,7 @@ use std::fmt;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 use kube::ResourceExt;
 
+use crate::build::LOG_VARIABLE;
 use crate::cli::ctl::pods::containers;
 
 /// The component whose log is a file in the container that runs it.
@@ -17,6 +18,8 @@ pub struct Source {
     pub pod: String,
     /// Name of the container, or [`POSTGRESQL`].
     pub container: String,
+    /// Path of PostgreSQL's log, if its container copies it to its own log.
+    pub copied_file: Option<String>,
     /// UID of the pod. A recreated pod has the same name, but another UID.
     uid: String,
     /// Number of the container's restarts.
@@ -51,6 +54,7 @@ pub fn sources(pod: &Pod) -> Vec<Source> {
     let source = |container: &ContainerStatus| Source {
         pod: pod.name_any(),
         container: container.name.clone(),
+        copied_file: None,
         uid: pod.uid().unwrap_or_default(),
         restarts: container.restart_count,
     };
@@ -60,7 +64,11 @@ pub fn sources(pod: &Pod) -> Vec<Source> {
 /// PostgreSQL's own log, if the container that runs it has started.
 pub fn postgresql(pod: &Pod) -> Option<Source> {
     let container = sources(pod).into_iter().find(|source| source.container == "pgctld")?;
-    Some(Source { container: POSTGRESQL.to_owned(), ..container })
+    let sidecars = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten());
+    let mut variables = sidecars.flat_map(|sidecar| sidecar.env.iter().flatten());
+    let copied_file =
+        variables.find(|found| found.name == LOG_VARIABLE).and_then(|found| found.value.clone());
+    Some(Source { container: POSTGRESQL.to_owned(), copied_file, ..container })
 }
 
 #[cfg(test)]

@@ -1,0 +1,62 @@
+# shellcheck shell=sh
+# Gives an instance without data the newest backup, and leaves the directory as a pooler of Multigres v0.1.0 would.
+# $ADVICE says what to do without a backup. It is empty for a new shard, whose poolers then create the first one.
+set -eu
+# This directory exists while a copy is unfinished.
+STATE=/data/copy-data
+export PGDATA=/data/pg_data
+export PGBACKREST_CONFIG=/dev/null PGBACKREST_STANZA=multigres PGBACKREST_PG1_PATH="$PGDATA"
+export PGBACKREST_LOCK_PATH="$STATE" PGBACKREST_SPOOL_PATH="$STATE" PGBACKREST_LOG_PATH="$STATE"
+
+fail() {
+    printf '%s\n' "$1" | tee "${LAST_WORDS:-/dev/termination-log}"
+    exit 1
+}
+
+is_unfinished() {
+    [ -d "$STATE" ] || [ -f "$PGDATA/backup.manifest" ]
+}
+
+copy() {
+    newest=$(backups | sed -n 's/ [0-9]* false$//p' | tail -n 1)
+    if [ -z "$newest" ]; then
+        [ -n "$ADVICE" ] || is_unfinished || exit 0
+        why=$(pgbackrest info 2>&1 | sed -n 's/:$//; s/^ *status: error (\(.*\))/\1/p; s/.*\(Error]\|ERROR:\) //p' | tail -n 1)
+        fail "no backup can be read${why:+ ($why)}. ${ADVICE:-Make the repository readable}"
+    fi
+    mkdir -p "$STATE"
+    # A pooler may have tried to start PostgreSQL on its partial copy.
+    rm -f "$PGDATA/postmaster.pid"
+    fetch --set="$newest" --type=standby --link-all --process-max=4 --log-level-console=info || {
+        why=$(sed -n 's/:$//; s/.*ERROR: \[[0-9]*\]: //p' "$STATE/multigres-restore.log" | tail -n 1)
+        fail "backup $newest cannot be copied${why:+ ($why)}. Check the size of the data volume, and the repository. If the backup is damaged, take a full one"
+    }
+}
+
+finish() {
+    mkdir -p "$STATE" "$PGDATA/multigres"
+    heading='# Archive mode for pgbackrest backups'
+    sed "/^[[:space:]]*archive_\(mode\|command\)/d; /^$heading/d" "$PGDATA/postgresql.auto.conf" >"$STATE/settings"
+    printf '%s\n' '' "$heading" "archive_mode = 'on'" \
+        "archive_command = 'pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-push %p'" >>"$STATE/settings"
+    chmod 600 "$STATE/settings"
+    sync "$STATE/settings"
+    mv "$STATE/settings" "$PGDATA/postgresql.auto.conf"
+    echo initialized >"$PGDATA/multigres/MULTIGRES_INITIALIZED"
+    rm -rf "$PGDATA/backup.manifest" "$STATE"
+}
+
+[ ! -e /data/.multigres-bootstrap-in-progress ] || exit 0
+if [ -e "$PGDATA" ] && ! is_unfinished; then
+    files=$(ls -A "$PGDATA")
+    [ -z "$files" ] || exit 0
+fi
+
+# A shell handles signals at once only in `wait`. The other processes end with the container.
+trap 'exit 143' TERM INT
+{
+    # pgBackRest writes this file last, so data that has it is never replaced.
+    [ -e "$PGDATA/global/pg_control" ] || copy
+    finish
+} &
+wait "$!"

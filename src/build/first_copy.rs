@@ -1,0 +1,163 @@
+//! Copies a backup to the volume of a new instance before its pooler starts.
+//!
+//! A pooler gives up after 30 minutes, and cannot resume. If it finds no backup, it creates an empty database, even
+//! in a shard that has data. The script is in the ConfigMap, so no pod template changes when a shard gets data.
+
+use k8s_openapi::api::core::v1::Container;
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, ShardPool};
+
+use super::container::container;
+use super::parameters::CONFIGURATION_PATH;
+use super::pooler::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, POOLER_DIR};
+use super::repository::{self, Repository};
+use super::{bucket_check, own_image, recovery, volume};
+
+/// Name of the init container.
+const NAME: &str = "copy-data";
+/// Key of the script in the ConfigMap.
+const FILE: &str = "copy_data.sh";
+const SCRIPT: &str = concat!(
+    include_str!("bucket_keys.sh"),
+    include_str!("progress.sh"),
+    include_str!("fetch.sh"),
+    include_str!("copy_data.sh")
+);
+
+/// The script and its key.
+pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option<(&'static str, String)> {
+    let advice = if bucket_check::is_new(shard, status) {
+        ""
+    } else if shard.former_repository(status).is_some() {
+        "Wait for the first backup in the new location, or return to the former location"
+    } else {
+        "Make the repository readable. If it is lost, run kubectl multigres backup with --new-repository"
+    };
+    shard.pods.has(Feature::FirstCopy).then(|| (FILE, format!("ADVICE='{advice}'\n{SCRIPT}")))
+}
+
+/// The init container that runs the script. After a return to an older revision, the ConfigMap lacks it.
+pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool) -> Option<Container> {
+    if !shard.pods.has(Feature::FirstCopy) {
+        return None;
+    }
+    let mut settings = Repository::of(shard).settings(shard);
+    settings.push(recovery::with_archive_timeout(recovery::restore_command(CONFIGURATION_PATH)));
+    let mut mounts =
+        vec![volume::mount(DATA, POOLER_DIR), volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH)];
+    mounts.extend(shard.backup.filesystem.as_ref().map(|_| volume::mount_read_only(BACKUPS, BACKUP_PATH)));
+    mounts.extend(repository::authority(shard).map(|(_, mount)| mount));
+    let script = format!("{CONFIGURATION_PATH}/{FILE}");
+    let copy = Container {
+        command: Some(vec![
+            "sh".to_owned(),
+            "-c".to_owned(),
+            format!("[ ! -e {script} ] || exec sh {script}"),
+        ]),
+        env: Some(settings),
+        volume_mounts: Some(mounts),
+        ..container(NAME, &pool.postgres.image, &pool.postgres.resources)
+    };
+    Some(own_image::with_programs(pool, copy))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::process::{Command, Output};
+
+    use serde_json::{from_value, json};
+    use tempfile::TempDir;
+
+    use super::*;
+
+    /// Replaces pgBackRest, and shortens pauses. `$DURING` runs in the middle of a restore.
+    const PROGRAMS: &str = r#"sleep() { command sleep 0.01; }
+    pgbackrest() {
+        case $* in
+        *json*) for backup in $BACKUPS; do
+            printf '{"error":%s,"info":{"repository":{"size":1},"size":800},"label":"%s"},' "${backup#*:}" "${backup%:*}"
+        done ;;
+        info) echo '    status: error (missing stanza path)' ;;
+        *) echo "$*" >asked
+            printf 'restore backup set B, x\nrestore file y (8KB, 25.00%%)\n' >"$log"
+            eval "$DURING"
+            mkdir -p "$PGDATA/global"
+            echo "archive_mode = 'off'" >"$PGDATA/postgresql.auto.conf" ;;
+        esac
+    }
+    exec >output
+    "#;
+    const LISTED: &str = "A:false B:false C:true";
+
+    /// Runs the script on a volume with these files.
+    fn run(files: &str, backups: &str, advice: &str, during: &str) -> (TempDir, Output) {
+        let directory = tempfile::tempdir().unwrap();
+        for name in files.split_whitespace() {
+            let path = directory.path().join("data").join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, "").unwrap();
+        }
+        let output = Command::new("timeout")
+            .args(["60", "sh", "-c", &[PROGRAMS, SCRIPT].concat().replace("/data", "data")])
+            .envs([("BACKUPS", backups), ("ADVICE", advice), ("DURING", during), ("LAST_WORDS", "words")])
+            .current_dir(&directory)
+            .output()
+            .unwrap();
+        (directory, output)
+    }
+
+    fn read(directory: &TempDir, name: &str) -> String {
+        fs::read_to_string(directory.path().join(name)).unwrap_or_default()
+    }
+
+    #[test]
+    fn only_missing_or_unfinished_data_is_copied() {
+        for (files, copies, finishes) in [
+            ("", true, true),
+            ("pg_data/PG_VERSION pg_data/backup.manifest", true, true),
+            ("pg_data/PG_VERSION copy-data/log", true, true),
+            ("pg_data/global/pg_control pg_data/postgresql.auto.conf copy-data/log", false, true),
+            ("pg_data/global/pg_control", false, false),
+            ("pg_data/unknown", false, false),
+            (".multigres-bootstrap-in-progress", false, false),
+        ] {
+            let (volume, output) = run(files, LISTED, "Act", "");
+            assert!(output.status.success(), "{files}: {output:?}");
+            assert_eq!(read(&volume, "asked").contains("--set=B --type=standby"), copies, "{files}");
+            let settings = read(&volume, "data/pg_data/postgresql.auto.conf");
+            assert_eq!(settings.starts_with("\n# Archive mode"), finishes, "{files}: {settings}");
+            let marker = read(&volume, "data/pg_data/multigres/MULTIGRES_INITIALIZED");
+            assert_eq!(marker == "initialized\n", finishes, "{files}");
+            assert!(!volume.path().join("data/copy-data").exists(), "{files}");
+        }
+    }
+
+    #[test]
+    fn only_a_new_shard_starts_without_a_backup() {
+        for (advice, code, words) in
+            [("", 0, ""), ("Act", 1, "no backup can be read (missing stanza path). Act\n")]
+        {
+            let (volume, output) = run("", "", advice, "");
+            assert_eq!((output.status.code(), read(&volume, "words").as_str()), (Some(code), words));
+        }
+        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
+        shard.pods.workload_revision = Some(Feature::FirstCopy.since());
+        let status: MultiShardStatus = from_value(json!({"initialized": "True"})).unwrap();
+        assert!(file(&shard, None).unwrap().1.starts_with("ADVICE=''"));
+        assert!(file(&shard, Some(&status)).unwrap().1.starts_with("ADVICE='Make"));
+    }
+
+    #[test]
+    fn a_copy_shows_its_progress_and_stays_unfinished_after_a_failure_or_a_signal() {
+        let signal = "kill -TERM $$; while kill -0 $$; do sleep; done";
+        for (end, code) in [(":", 1), (signal, 143)] {
+            let during =
+                format!("until grep -q '^progress 200 800 ' output; do sleep; done; {end}; return 9");
+            let (volume, output) = run("", LISTED, "", &during);
+            assert_eq!(output.status.code(), Some(code), "{output:?}");
+            assert!(volume.path().join("data/copy-data").exists());
+        }
+    }
+}

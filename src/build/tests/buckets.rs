@@ -1,0 +1,61 @@
+//! How pods reach a bucket.
+
+use multigres_crds::resolve::shards;
+use serde_json::{from_value, json};
+
+use super::*;
+use crate::build::repository::Repository;
+
+fn shard(revision: i32, is_insecure: bool) -> MultiShard {
+    let mut shard = shards(&sample()).next().unwrap();
+    shard.spec.pods.workload_revision = Some(revision);
+    let s3 = json!({
+        "bucket": "b", "region": "r", "endpoint": "https://s3", "insecureSkipVerify": is_insecure,
+        "caSecretRef": {"name": "ca"}, "credentialsSecretRef": {"name": "keys"},
+    });
+    shard.spec.backup = from_value(json!({ "s3": s3 })).unwrap();
+    shard
+}
+
+#[test]
+fn instances_verify_an_endpoint_from_revision_6() {
+    for (revision, is_insecure, verifies) in [(5, false, false), (6, false, true), (6, true, false)] {
+        let pod = pods(&shard(revision, is_insecure).build(&Environment::default())).remove(0);
+        assert_eq!(pod.volumes.iter().flatten().any(|volume| volume.name == "bucket-ca"), verifies);
+        for found in containers(&pod).into_iter().filter(|found| mount_path(found, DATA).is_some()) {
+            let settings = [
+                env(found, "PGBACKREST_REPO1_STORAGE_VERIFY_TLS") == Some("y"),
+                env(found, "PGBACKREST_REPO1_STORAGE_CA_FILE").is_some(),
+                mount_path(found, "bucket-ca").is_some(),
+            ];
+            assert_eq!(settings, [verifies; 3], "{revision}: {}", found.name);
+            // Kubernetes would replace it.
+            assert!(!found.command.as_ref().unwrap().concat().contains("$$"), "{}", found.name);
+        }
+    }
+}
+
+#[test]
+fn changed_keys_change_no_template_from_revision_6() {
+    for (revision, is_same) in [(5, false), (6, true)] {
+        let mut shard = shard(revision, false);
+        let before = templates(&shard.build(&Environment::default()));
+        let secret = shard.status.get_or_insert_default().bucket_credentials.get_or_insert_default();
+        secret.renewed = Some("2".to_owned());
+        assert_eq!(templates(&shard.build(&Environment::default())) == before, is_same, "{revision}");
+    }
+}
+
+#[test]
+fn a_moving_shard_checks_the_new_bucket_and_has_its_backups_in_the_former_place() {
+    let mut shard = shard(6, false);
+    assert_eq!(Repository::with_backups(&shard), Repository::of(&shard.spec));
+    shard.status =
+        from_value(json!({"initialized": "True", "repository": {"claim": {"name": "old"}}})).unwrap();
+    assert!(matches!(Repository::with_backups(&shard), Repository::Volume { claim, .. } if claim == "old"));
+
+    let pod = pods(&shard.build(&Environment::default())).remove(0);
+    let path = env(container(&pod, "check-bucket"), "PGBACKREST_REPO1_PATH").unwrap();
+    let (_, script) = crate::build::bucket_check::file(&shard.spec, shard.status.as_ref()).unwrap();
+    assert!(script.starts_with(&format!("IS_NEW= MOVES_TO='https://s3 r b{path}'\n")), "{script}");
+}
