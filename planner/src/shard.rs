@@ -23,7 +23,7 @@ mod tests;
 mod wait;
 
 pub use action::{Action, Cause, Outcome};
-pub use backup::{Activity, BackupRequest, BackupStep, BackupTask, Backups, ROLLOUT_TIMEOUT};
+pub use backup::{Activity, BackupRequest, BackupStep, BackupTask, Backups, ROLLOUT_TIMEOUT, SILENCE};
 pub use cohort::Departure;
 pub use decide::{Decision, decide};
 pub use handover::{Answer, Handovers};

@@ -1,45 +1,48 @@
 //! Plans the next step of a shard's backups.
 //!
-//! Multigres v0.1.0 aborts a backup when another one of the shard starts, or when its caller stops waiting. So a
-//! shard has one backup at a time, and each attempt is recorded before it starts. If an attempt is recorded that
-//! this process does not wait for, because another process started it or the connection broke, the pooler is first
-//! asked about its result. The pooler answers only after the backup has ended. So a MultigresBackup never gets two
-//! backups.
+//! A backup is a detached script in the pod of an instance, which the operator polls. It outlives the process that
+//! started it. A shard has one backup at a time, and each attempt is recorded before it starts. A recorded attempt that
+//! this process does not follow, because another process started it or the connection broke, is followed to its end
+//! before anything else starts. So a MultigresBackup never gets two backups.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::ShardBackup;
 
 use super::{Action, BackupWait, ShardState};
-use crate::backup::limit::{LONGEST_BACKUP, is_overdue, since};
+use crate::backup::limit::{is_overdue, since};
 
 /// Time for which a backup waits for a rollout. After that, the two alternate, because the rollout is slow or
 /// stuck.
 pub const ROLLOUT_TIMEOUT: Duration = Duration::from_mins(30);
+/// Time without a sign of life after which an attempt is over. Its script ends itself after 30 minutes without a poll.
+pub const SILENCE: Duration = Duration::from_mins(45);
 
 /// The backups of a shard.
 #[derive(Clone, Debug, Default)]
 pub struct Backups {
     /// The unfinished requests, in any order.
     pub requests: Vec<BackupRequest>,
-    /// The work of a pooler for which this process waits.
+    /// The work of an instance for which this process waits.
     pub task: Option<BackupTask>,
     /// True if the pod template lets standbys take backups.
     pub from_standbys: bool,
-    /// Pods whose poolers do not know the primary, so that they cannot take a backup.
-    pub unaware: BTreeSet<String>,
+    /// True if nothing recent can be restored, so that backups come before rollouts and switchovers.
+    pub is_urgent: bool,
+    /// Number of WAL files that the primary has yet to archive. None if there are none, or if it has made no progress with
+    /// them for ten minutes.
+    pub backlog: Option<u32>,
     /// An error with the reason if no volume could be restored. None unless the memory has asked for it.
     pub restorable: Option<Result<(), String>>,
 }
 
-/// The work of a pooler on the backups.
+/// The work of an instance on the backups.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BackupTask {
     /// This pod takes a backup.
     Take(String),
-    /// It looks for, lists or expires backups.
+    /// It looks for or expires backups, or surveys the repository. No disruption waits for this.
     Other,
 }
 
@@ -77,19 +80,25 @@ impl BackupRequest {
         Some((part.pooler.as_deref()?, part.start_time.as_ref()?.0))
     }
 
-    /// The pod that may be taking the backup, and must not be disrupted. None once the longest time that a backup
-    /// can take has passed: the pod may have to be replaced before it answers again. An attempt that began further
-    /// in the future does not count, because its time comes from a clock that was ahead.
+    /// The time at which an attempt was last seen running, even if it was interrupted since.
+    fn last_seen(&self) -> Option<Timestamp> {
+        Some(self.part.as_ref()?.progress.as_ref()?.time.0)
+    }
+
+    /// The pod that may be taking the backup, and must not be disrupted. None after [`SILENCE`]: the pod may have to be
+    /// replaced before it answers again. A sign of life further in the future does not count, because its time comes
+    /// from a clock that was ahead.
     fn taken_by(&self, now: Timestamp) -> Option<&str> {
-        let is_recent = |at: Timestamp| now.duration_since(at).unsigned_abs() <= LONGEST_BACKUP;
-        self.attempt().filter(|(_, at)| is_recent(*at)).map(|(pod, _)| pod)
+        let (pod, started) = self.attempt()?;
+        let alive = self.last_seen().map_or(started, |seen| seen.max(started));
+        (now.duration_since(alive).unsigned_abs() <= SILENCE).then_some(pod)
     }
 }
 
 /// A step for one MultigresBackup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BackupStep {
-    /// Ask a pod for the result of an attempt for which no process waits.
+    /// Ask a pod for the result of an attempt for which no process waits. One that still runs is followed to its end.
     Find {
         /// Uid of the MultigresBackup.
         record: String,
@@ -137,7 +146,9 @@ impl Activity {
 /// Proposes the next step for the requests, or says what they wait for. None if there are no requests.
 pub(super) fn propose(shard: &ShardState, activity: Activity) -> Option<Result<Action, BackupWait>> {
     let requests = &shard.backups.requests;
-    let first = requests.iter().min_by_key(|request| (request.created, &request.record))?;
+    let can_wait = |request: &BackupRequest| !(shard.backups.is_urgent && request.from_primary);
+    let first =
+        requests.iter().min_by_key(|request| (can_wait(request), request.created, &request.record))?;
     let attempted = requests.iter().find_map(|request| Some((request, request.attempt()?.0)));
     let step = if let Some((reason, message)) = &shard.foreign {
         Err(BackupWait::Foreign { reason: *reason, message: message.trim_end_matches('.').to_owned() })
@@ -145,7 +156,9 @@ pub(super) fn propose(shard: &ShardState, activity: Activity) -> Option<Result<A
         Err(BackupWait::Busy)
     } else if let Some((request, pod)) = attempted {
         find(shard, request, pod)
-    } else if first.begun.is_some_and(|begun| is_overdue(begun, shard.time)) && first.part.is_some() {
+    } else if first.last_seen().or(first.begun).is_some_and(|at| is_overdue(at, shard.time))
+        && first.part.is_some()
+    {
         Ok(BackupStep::GiveUp { record: first.record.clone() })
     } else {
         take(shard, first, activity)
@@ -153,9 +166,8 @@ pub(super) fn propose(shard: &ShardState, activity: Activity) -> Option<Result<A
     Some(step.map(Action::Backup))
 }
 
-/// Names of the pods whose poolers answer, with the primary last.
+/// Names of the voters whose poolers answer, with the primary last.
 fn answering(shard: &ShardState) -> Vec<&String> {
-    // Readers have their own topology root, so their locks would not keep out the others.
     let members = shard.roles.members.iter().filter(|(_, member)| !member.is_reader);
     let members = members.filter(|(pod, member)| member.role.is_some() && shard.living(pod).is_some());
     let mut pods: Vec<&String> = members.map(|(pod, _)| pod).collect();
@@ -164,14 +176,14 @@ fn answering(shard: &ShardState) -> Vec<&String> {
 }
 
 /// Asks for the result of an attempt. While the pod of this attempt exists but does not answer, it may still be
-/// taking the backup, so this waits for it, up to the longest time that a backup can take.
+/// taking the backup, so this waits for it, for [`SILENCE`] at most.
 fn find(shard: &ShardState, request: &BackupRequest, pod: &str) -> Result<BackupStep, BackupWait> {
     let answering = answering(shard);
     let asked = answering.iter().find(|answers| **answers == pod);
     if asked.is_none() && shard.living(pod).is_some() && request.taken_by(shard.time).is_some() {
         return Err(BackupWait::Silent { pod: pod.to_owned() });
     }
-    // All instances use the same repository. A standby is better, because the pooler can do nothing else meanwhile.
+    // All instances use the same repository.
     let pod = asked.or(answering.first()).ok_or(BackupWait::NoPooler)?;
     Ok(BackupStep::Find { record: request.record.clone(), pod: (*pod).clone() })
 }
@@ -179,7 +191,9 @@ fn find(shard: &ShardState, request: &BackupRequest, pod: &str) -> Result<Backup
 fn take(shard: &ShardState, request: &BackupRequest, activity: Activity) -> Result<BackupStep, BackupWait> {
     match activity {
         Activity::Steps => return Err(BackupWait::Step),
-        Activity::Waits if since(request.created, shard.time) <= ROLLOUT_TIMEOUT => {
+        Activity::Waits
+            if !shard.backups.is_urgent && since(request.created, shard.time) <= ROLLOUT_TIMEOUT =>
+        {
             return Err(BackupWait::Rollout);
         }
         _ if !shard.roles.is_led() => return Err(BackupWait::NoPrimary),
@@ -188,11 +202,9 @@ fn take(shard: &ShardState, request: &BackupRequest, activity: Activity) -> Resu
     let leads = |pod: &String| shard.roles.primary.as_ref() == Some(pod);
     let joined = answering(shard).into_iter().filter(|pod| shard.roles.has_joined(pod));
     let (primary, standbys): (Vec<&String>, Vec<&String>) = joined.partition(|pod| leads(pod));
-    let standby = standbys.iter().find(|pod| !shard.backups.unaware.contains(**pod));
     let from_primary = request.from_primary
         || !(shard.backups.from_standbys && shard.is_settled())
-        || shard.pod_names().iter().all(|pod| leads(pod) || shard.roles.is_reader(pod))
-        || (standby.is_none() && !standbys.is_empty());
-    let pod = if from_primary { primary.first() } else { standby }.ok_or(BackupWait::NoStandby)?;
+        || shard.pod_names().iter().all(|pod| leads(pod) || shard.roles.is_reader(pod));
+    let pod = if from_primary { primary.first() } else { standbys.first() }.ok_or(BackupWait::NoStandby)?;
     Ok(BackupStep::Take { record: request.record.clone(), pod: (*pod).clone(), from_primary })
 }

@@ -65,7 +65,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
     let (password, backup) = (password::propose(shard), backup::propose(shard, decision.activity));
 
     // The order of precedence. Writes come first, then copies, then what people have asked for. A rollout comes before
-    // a backup, but lets one start in each pass in which it has no step, once that has waited for long.
+    // a backup that is not urgent, but lets one start in each pass in which it has no step, once that has waited for long.
     decision.action = memory.choose([
         repair::of_deadlocked(shard, memory),
         recover::propose(shard, memory),
@@ -75,6 +75,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
         readers::propose(shard, memory),
         repair::propose(shard, memory),
         password.clone().and_then(Result::ok),
+        backup.clone().and_then(Result::ok).filter(|_| shard.backups.is_urgent),
         rollout.clone().and_then(Result::ok),
         switchover.flatten(),
         backup.clone().and_then(Result::ok),

@@ -191,14 +191,10 @@ fn attempt(
     let from = primary(shard).filter(|pod| !pod.has_old_password)?;
     let to = successor(shard, from, to)?;
     let attempts = tenure.attempts_for(&cause);
-    let has_time = !cause.is_urgent();
     if !shard.now.is_due(attempts.map(|attempts| attempts.last), RETRY_INTERVAL)
-        || (has_time && !shard.now.is_due(tenure.elected, shard.handovers.gap))
+        || (!cause.is_urgent() && !shard.now.is_due(tenure.elected, shard.handovers.gap))
     {
         return Some(Err(Wait::JustElected));
-    }
-    if has_time && shard.backups.task.is_some() {
-        return Some(Err(Wait::Upkeep));
     }
     let handover = Action::HandOver { from: from.name.clone(), to: to.name.clone(), cause };
     attempts.is_none_or(|attempts| attempts.count < ATTEMPTS).then_some(Ok(handover))

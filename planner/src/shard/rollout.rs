@@ -68,13 +68,13 @@ fn idle_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
         }
     });
     let replacements = shard.outdated().filter(|(pod, _)| is_idle(shard, pod)).map(|(pod, why)| {
-        may_replace(shard, pod, Purpose::ReplaceIdle).map(|()| Action::end(pod, Cause::Idle(why.clone())))
+        may_go(shard, &pod.name, Purpose::ReplaceIdle).map(|()| Action::end(pod, Cause::Idle(why.clone())))
     });
     removals.chain(replacements).min_by_key(Result::is_err)
 }
 
 /// The step that disrupts least. At the same cost, removals come first, so that a pod is not replaced before it is
-/// removed.
+/// removed. Voters become readers after the others, which may bring the votes that this needs.
 fn serving_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
     let removals = shard.surplus().into_iter().filter_map(|(pool, pod)| {
         let pod = pod?;
@@ -87,7 +87,9 @@ fn serving_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
     let replacements = shard
         .outdated()
         .map(|(pod, why)| (pod, Purpose::Replace, Action::end(pod, Cause::Outdated(why.clone()))));
-    let (pod, purpose, action) = removals.chain(replacements).min_by_key(|(pod, ..)| cost(shard, pod))?;
+    let (pod, purpose, action) = removals.chain(replacements).min_by_key(|(pod, purpose, _)| {
+        (cost(shard, pod), *purpose == Purpose::Replace && shard.loses_its_vote(pod))
+    })?;
     Some(may_go(shard, &pod.name, purpose).map(|()| action))
 }
 
@@ -95,17 +97,9 @@ fn serving_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
 fn forced_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
     let order = |pod: &Pod| (shard.loses_its_vote(pod), cost(shard, pod));
     if let Some((pod, _)) = shard.outdated().min_by_key(|(pod, _)| order(pod)) {
-        return Some(may_replace(shard, pod, Purpose::Force).map(|()| Action::end(pod, Cause::Forced)));
+        return Some(may_go(shard, &pod.name, Purpose::Force).map(|()| Action::end(pod, Cause::Forced)));
     }
     shard.surplus().first().map(|(pool, _)| Err(too_few(shard, pool)))
-}
-
-/// A voter that returns as a reader is missing in each election, like one that is removed.
-fn may_replace(shard: &ShardState, pod: &Pod, purpose: Purpose) -> Result<(), Wait> {
-    if shard.loses_its_vote(pod) {
-        may_go(shard, &pod.name, Purpose::RemoveIdle)?;
-    }
-    may_go(shard, &pod.name, purpose)
 }
 
 fn is_forced(shard: &ShardState) -> bool {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::state::Membership;
 use super::{Password, Pod, Pool, ShardState, Wait};
-use crate::roles::PoolerState;
+use crate::roles::{HiddenFault, PoolerState};
 
 /// Time for which all pods must be ready before a step. Orchestrators and gateways check the instances every five
 /// seconds, and must know the current state.
@@ -37,7 +37,7 @@ pub enum Purpose {
     ReplaceIdle,
     /// An instance that serves nothing is removed. It may have the only other copy of a commit.
     RemoveIdle,
-    /// All pods are replaced at once, to move to another topology root.
+    /// All pods are replaced at once, to move to another topology root. Holding one back would split the shard.
     Move,
     /// The primary hands over, although its pod stays.
     Switch,
@@ -55,6 +55,8 @@ pub(super) enum Guard {
     NoRewind,
     /// No backup is being taken. Any disruption could abort it.
     NoBackup,
+    /// The instance is not a primary that is catching up with its archive. Its successor would not archive that WAL.
+    NoBacklog,
     /// No volume grows.
     NoGrowth,
     /// A new pod starts. If it has a changed password, it can log in once the shard is healthy and has applied it.
@@ -88,6 +90,9 @@ pub(super) enum Guard {
     Copies,
     /// Like that, unless the instance is one of only two voters, whose writes may wait until it is back.
     CopiesOrPair,
+    /// The shard can do without the vote of an instance whose new pod would be a reader. That one is missing in each
+    /// election, until a primary that serves writes removes it from the cohort.
+    SpareVote,
 }
 
 impl Purpose {
@@ -96,21 +101,21 @@ impl Purpose {
     fn guards(self) -> &'static [&'static [Guard]] {
         #[allow(clippy::enum_glob_use, reason = "the table names every guard")]
         use Guard::*;
-        const PLANNED: &[Guard] = &[NoRewind, NoBackup];
+        const PLANNED: &[Guard] = &[NoRewind, NoBackup, NoBacklog];
         const HEALTHY: &[Guard] = &[AllReady, NoneLeaving, Primary, AllFollow, WholeCohort, Settled];
         const STABLE: &[Guard] = &[NoRewind, NoGrowth, OwnBackups, AllExist, NoneLeaving];
         const ONLY_FAULT: &[Guard] = &[Primary, AllAnswer, CohortFollows];
         match self {
-            Self::Depose =>      &[&[HasPassword, AllAnswer, StandbysExist]],
+            Self::Depose =>      &[&[HasPassword, AllAnswer, StandbysExist, SpareVote]],
             Self::Free =>        &[&[Primary, Copies]],
-            Self::Revive =>      &[STABLE, &[HasPassword]],
+            Self::Revive =>      &[STABLE, &[HasPassword, SpareVote]],
             Self::Rewind =>      &[STABLE, ONLY_FAULT],
-            Self::Restart =>     &[STABLE, ONLY_FAULT, &[HasPassword]],
-            Self::Recreate =>    &[STABLE, ONLY_FAULT, &[HasPassword, Copies]],
-            Self::Replace =>     &[PLANNED, &[RightPassword], HEALTHY, &[CopiesOrPair]],
-            Self::Force =>       &[PLANNED, &[RightPassword, AllReady, NoneLeaving, Settled]],
+            Self::Restart =>     &[STABLE, ONLY_FAULT, &[HasPassword, SpareVote]],
+            Self::Recreate =>    &[STABLE, ONLY_FAULT, &[HasPassword, Copies, SpareVote]],
+            Self::Replace =>     &[PLANNED, &[RightPassword], HEALTHY, &[CopiesOrPair, SpareVote]],
+            Self::Force =>       &[PLANNED, &[RightPassword, AllReady, NoneLeaving, Settled, SpareVote]],
             Self::Remove =>      &[PLANNED, HEALTHY, &[Copies]],
-            Self::ReplaceIdle => &[PLANNED, &[HasPassword]],
+            Self::ReplaceIdle => &[PLANNED, &[HasPassword, SpareVote]],
             Self::RemoveIdle =>  &[PLANNED, &[Primary, Copies]],
             Self::Move =>        &[&[RightPassword]],
             Self::Switch =>      &[PLANNED, HEALTHY],
@@ -125,11 +130,11 @@ pub fn may_go(shard: &ShardState, pod: &str, purpose: Purpose) -> Result<(), Wai
     let guards = purpose.guards().iter().copied().flatten();
     #[cfg(test)]
     let guards = guards.filter(|guard| super::tests::REMOVED.get() != Some(**guard));
-    guards.into_iter().find_map(|guard| guard.objection(shard, pod)).map_or(Ok(()), Err)
+    guards.into_iter().find_map(|guard| guard.objection(shard, pod, purpose)).map_or(Ok(()), Err)
 }
 
 impl Guard {
-    fn objection(self, shard: &ShardState, leaving: &str) -> Option<Wait> {
+    fn objection(self, shard: &ShardState, leaving: &str, purpose: Purpose) -> Option<Wait> {
         let roles = &shard.roles;
         let pod =
             |objects: &dyn Fn(&Pod) -> bool| Some(shard.pods.iter().find(|pod| objects(pod))?.name.clone());
@@ -147,6 +152,9 @@ impl Guard {
                 shard.rewinding.clone().filter(|pod| !is_stuck(pod)).map(Wait::Rewind)
             }
             Self::NoBackup => shard.backups.source(shard.time).map(|pod| Wait::Backup(pod.to_owned())),
+            Self::NoBacklog => {
+                shard.backups.backlog.filter(|_| roles.primary.as_deref() == Some(leaving)).map(Wait::Archive)
+            }
             Self::NoGrowth => shard.growth.clone().map(Wait::Growth),
             Self::HasPassword => (shard.password == Password::Missing).then_some(Wait::Password),
             Self::RightPassword => (shard.password != Password::Right).then_some(Wait::Password),
@@ -186,8 +194,31 @@ impl Guard {
             Self::Copies | Self::CopiesOrPair => {
                 (!shard.has_copies_without(leaving)).then(|| Wait::Copies(leaving.to_owned()))
             }
+            Self::SpareVote => {
+                shard.living(leaving).filter(|pod| shard.loses_its_vote(pod))?;
+                // These steps bring writes back, so they cannot wait for writes.
+                if matches!(purpose, Purpose::Depose | Purpose::Revive) && can_elect_without(shard, leaving) {
+                    return None;
+                }
+                [Self::Primary, Self::Copies]
+                    .into_iter()
+                    .find_map(|guard| guard.objection(shard, leaving, purpose))
+            }
         }
     }
+}
+
+/// True if all other members of the cohort can vote, and are enough for the durability policy. They need not follow.
+/// False without a known primary, because only that one tells the cohort.
+fn can_elect_without(shard: &ShardState, leaving: &str) -> bool {
+    let others = shard.roles.members.iter().filter(|(pod, member)| member.in_cohort && *pod != leaving);
+    let voters = others.map(|(pod, member)| {
+        let votes =
+            member.role.is_some() && !member.stopped && member.hidden_fault != Some(HiddenFault::FullVolume);
+        shard.living(pod).filter(|pod| votes && !shard.is_leaving(pod))
+    });
+    let voters: Option<Vec<&Pod>> = voters.collect();
+    shard.roles.former.is_empty() && voters.is_some_and(|voters| shard.are_enough(voters))
 }
 
 /// The first instance that is missing or not ready. If only another container, such as an exporter, is not ready,

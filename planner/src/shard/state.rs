@@ -288,11 +288,16 @@ impl ShardState {
         self.pods.iter().filter(|pod| !self.roles.is_reader(&pod.name))
     }
 
-    /// True if a pod is registered as a voter, and a new one would be a reader.
+    /// True if a pod is registered as a voter, and a new one would be a reader. A topology that does not answer may have
+    /// such a registration.
     pub(super) fn loses_its_vote(&self, pod: &Pod) -> bool {
         self.has_readers
             && self.pool_of(pod).is_some_and(|pool| pool.is_read_only)
-            && self.roles.members.get(&pod.name).is_some_and(|member| !member.is_reader)
+            && self
+                .roles
+                .members
+                .get(&pod.name)
+                .map_or(!self.roles.unseen.is_empty(), |member| !member.is_reader)
     }
 
     /// True if the shard has two working voters, and the spec wants no other number.
@@ -304,7 +309,12 @@ impl ShardState {
     /// True if commits get enough copies for the durability policy without a pod.
     pub(super) fn has_copies_without(&self, leaving: &str) -> bool {
         let counts = |pod: &&Pod| pod.name != leaving && self.is_full_member(pod) && !self.is_leaving(pod);
-        let copies: Vec<&str> = self.voters().filter(counts).map(|pod| pod.cell.as_str()).collect();
+        self.are_enough(self.voters().filter(counts))
+    }
+
+    /// True if a copy on each of these pods meets the durability policy.
+    pub(super) fn are_enough<'s>(&self, pods: impl IntoIterator<Item = &'s Pod>) -> bool {
+        let copies: Vec<&str> = pods.into_iter().map(|pod| pod.cell.as_str()).collect();
         self.durability.is_met_by(copies.len(), copies.iter().collect::<BTreeSet<_>>().len())
     }
 }

@@ -15,8 +15,9 @@ mod world;
 use std::cell::Cell;
 use std::time::Duration;
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
-use multigres_crds::v1alpha1::{DurabilityPolicy, Truth};
+use multigres_crds::v1alpha1::{CopyProgress, DurabilityPolicy, Truth};
 
 use super::safety::Guard;
 use super::*;
@@ -137,6 +138,11 @@ impl ShardState {
             BackupRequest { record: record.to_owned(), created: self.time - ago, ..BackupRequest::default() };
         self.backups.requests.push(request);
     }
+}
+
+/// The progress of a backup that was seen running at a time.
+fn seen_at(time: Timestamp) -> CopyProgress {
+    CopyProgress { time: Time(time), bytes: 0, total_bytes: 0, bytes_per_second: 0, seconds_left: None }
 }
 
 fn in_words(action: &Action) -> String {

@@ -17,14 +17,14 @@ pub enum Wait {
     Handover,
     /// The last change of the primary, or the last attempt at one, was too recent.
     JustElected,
-    /// A pooler lists or expires backups, and could not take part in a handover.
-    Upkeep,
     /// Pods must be replaced or removed first.
     Rollout,
     /// An instance is being rewound.
     Rewind(String),
     /// An instance takes a backup.
     Backup(String),
+    /// The primary has yet to archive this number of WAL files.
+    Archive(u32),
     /// A volume grows.
     Growth(Growth),
     /// A new pod would not get the password that PostgreSQL has.
@@ -78,6 +78,7 @@ impl Wait {
         match self {
             Self::Move(..) => Reason::SeparatingDatabases,
             Self::Backup(_) => Reason::AwaitingBackup,
+            Self::Archive(_) => Reason::AwaitingArchive,
             Self::Growth(_) => Reason::AwaitingVolumeGrowth,
             Self::Foreign(reason, _) => *reason,
             Self::NoPrimary { .. } | Self::NoAnswer(_) => Reason::AwaitingTopology,
@@ -119,10 +120,10 @@ impl fmt::Display for Wait {
             Self::JustElected => {
                 f.write_str("the last change of the primary, or attempt at one, is too recent")
             }
-            Self::Upkeep => f.write_str("a pooler works on the backups"),
             Self::Rollout => f.write_str("pods must be replaced or removed first"),
             Self::Rewind(pod) => write!(f, "pod {pod} is being repaired"),
             Self::Backup(pod) => write!(f, "pod {pod} takes a backup"),
+            Self::Archive(files) => write!(f, "the primary has yet to archive {files} of its WAL files"),
             Self::Growth(Growth { volume, size, wanted }) => {
                 write!(f, "volume {volume} has {size} of {wanted}")
             }
@@ -173,7 +174,7 @@ pub enum BackupWait {
         /// The problem, and what to do.
         message: String,
     },
-    /// A pooler works on the backups.
+    /// An instance works on the backups.
     #[strum(to_string = "a backup of the shard is being taken")]
     Busy,
     /// The result of an attempt is unknown.

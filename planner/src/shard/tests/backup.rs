@@ -1,10 +1,9 @@
 //! Tests the steps for requested backups.
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use multigres_crds::v1alpha1::ShardBackup;
 
 use super::*;
-use crate::backup::limit::{GIVE_UP, LONGEST_BACKUP};
+use crate::backup::limit::GIVE_UP;
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -25,6 +24,13 @@ fn attempted(pod: &str, ago: Duration) -> ShardState {
     shard
 }
 
+/// The same with an attempt on `a-0` that was seen running.
+fn seen(begun_ago: Duration, seen_ago: Duration) -> ShardState {
+    let mut shard = attempted("a-0", begun_ago);
+    shard.backups.requests[0].part.as_mut().unwrap().progress = Some(seen_at(shard.time - seen_ago));
+    shard
+}
+
 #[test]
 fn backups_prefer_standbys() {
     const PRIMARY: &str = "r from a-1, which leads";
@@ -38,7 +44,7 @@ fn backups_prefer_standbys() {
     let on_lost_node = |shard: &mut ShardState| {
         (shard.named("a-0").terminating, shard.named("a-0").is_overdue) = (true, true);
     };
-    let cases: [(Change, &str); 14] = [
+    let cases: [(Change, &str); 12] = [
         (|_| {}, "r from a-0"),
         (|shard| shard.backups.requests.clear(), "nothing"),
         (|shard| shard.detach("a-0"), "r from b-0"),
@@ -47,8 +53,6 @@ fn backups_prefer_standbys() {
         (|shard| shard.backups.requests[0].from_primary = true, PRIMARY),
         (|shard| shard.backups.from_standbys = false, PRIMARY),
         (alone, "r from a-0, which leads"),
-        (|shard| shard.backups.unaware = ["a-0".to_owned()].into(), "r from b-0"),
-        (|shard| shard.backups.unaware = shard.pod_names(), PRIMARY),
         (|shard| ["a-0", "b-0"].into_iter().for_each(|pod| shard.detach(pod)), "NotReplicating"),
         (ShardState::unlead, "NotServingWrites"),
         (|shard| shard.backups.task = Some(BackupTask::Other), "AwaitingBackup"),
@@ -84,7 +88,7 @@ fn a_backup_waits_for_changes_to_the_pods_until_a_timeout() {
 
 #[test]
 fn an_interrupted_attempt_is_looked_up_before_another_one_begins() {
-    let (minute, long) = (60 * SECOND, LONGEST_BACKUP + SECOND);
+    let (minute, long) = (60 * SECOND, SILENCE + SECOND);
     let nobody = |shard: &mut ShardState| {
         shard.forget("a-0");
         shard.roles = Roles::default();
@@ -103,15 +107,16 @@ fn an_interrupted_attempt_is_looked_up_before_another_one_begins() {
 }
 
 #[test]
-fn an_attempt_protects_the_pods_for_as_long_as_a_backup_can_take() {
+fn an_attempt_protects_the_pods_until_it_is_silent_for_long() {
     let protects =
         |shard: ShardState| may_go(&shard, "b-0", Purpose::Replace) == Err(Wait::Backup("a-0".to_owned()));
-    assert!(
-        protects(attempted("a-0", LONGEST_BACKUP)) && !protects(attempted("a-0", LONGEST_BACKUP + SECOND))
-    );
+    assert!(protects(attempted("a-0", SILENCE)) && !protects(attempted("a-0", SILENCE + SECOND)));
+    assert!(protects(seen(GIVE_UP, SILENCE)) && !protects(seen(GIVE_UP, SILENCE + SECOND)));
+    // The progress is that of an earlier attempt.
+    assert!(protects(seen(SECOND, GIVE_UP)));
     // The clock of an earlier process was ahead.
     let mut ahead = attempted("a-0", Duration::ZERO);
-    ahead.time -= LONGEST_BACKUP + SECOND;
+    ahead.time -= SILENCE + SECOND;
     assert!(!protects(ahead) && !protects(asked(SECOND)));
 }
 
@@ -120,4 +125,33 @@ fn an_interrupted_backup_is_retried_until_a_timeout() {
     let interrupted = |shard: &mut ShardState| shard.backups.requests[0].part.as_mut().unwrap().pooler = None;
     assert_eq!(outcome(attempted("a-0", GIVE_UP), interrupted), "r from a-0");
     assert_eq!(outcome(attempted("a-0", GIVE_UP + SECOND), interrupted), "give r up");
+    assert_eq!(outcome(seen(2 * GIVE_UP, GIVE_UP), interrupted), "r from a-0");
+    assert_eq!(outcome(seen(2 * GIVE_UP, GIVE_UP + SECOND), interrupted), "give r up");
+}
+
+#[test]
+fn an_urgent_backup_comes_first() {
+    fn from_primary(shard: &mut ShardState) {
+        shard.ask("s", Duration::ZERO);
+        shard.backups.requests[1].from_primary = true;
+    }
+    let beside_an_attempt = |shard: &mut ShardState| {
+        shard.backups.requests = attempted("a-0", SECOND).backups.requests;
+        from_primary(shard);
+    };
+    let cases: [(Change, [&str; 2]); 5] = [
+        (ShardState::outdate, ["evict a-0", "r from a-1, which leads"]),
+        (|shard| super::handover::request(shard, None), ["hand over to a-0", "r from a-0"]),
+        (|shard| shard.named("a-0").terminating = true, ["AwaitingRollout"; 2]),
+        (from_primary, ["r from a-0", "s from a-1, which leads"]),
+        (beside_an_attempt, ["ask a-0 for r"; 2]),
+    ];
+    for (change, expected) in cases {
+        let outcomes = [false, true].map(|is_urgent| {
+            let mut shard = asked(SECOND);
+            shard.backups.is_urgent = is_urgent;
+            outcome(shard, change)
+        });
+        assert_eq!(outcomes, expected);
+    }
 }

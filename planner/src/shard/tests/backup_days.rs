@@ -12,16 +12,16 @@ use crate::backup::part::{self, Attempt, ShardId};
 const PODS: usize = 3;
 /// Interval at which the operator plans, in seconds.
 const LOOK: u64 = 10;
+/// Time without a poll after which a backup ends itself.
+const UNPOLLED: Duration = Duration::from_mins(30);
 
 #[derive(Clone, Debug)]
 enum Event {
     Pass {
         seconds: u64,
     },
-    /// The operator crashes. Poolers detect this, unless the whole node is gone.
-    Crash {
-        is_heard: bool,
-    },
+    /// The operator crashes.
+    Crash,
     /// A user deletes a pod.
     Delete {
         pod: usize,
@@ -46,10 +46,10 @@ fn event() -> impl Strategy<Value = Event> {
     let pod = 0..PODS;
     prop_oneof![
         8 => (1..4000_u64).prop_map(|seconds| Event::Pass { seconds }),
-        2 => any::<bool>().prop_map(|is_heard| Event::Crash { is_heard }),
+        2 => Just(Event::Crash),
         2 => pod.clone().prop_map(|pod| Event::Delete { pod }),
         2 => (pod, 1..4000_u64).prop_map(|(pod, seconds)| Event::Part { pod, seconds }),
-        4 => (any::<bool>(), 0..40_u64, proptest::bool::weighted(0.8))
+        4 => (any::<bool>(), 0..110_u64, proptest::bool::weighted(0.8))
             .prop_map(|(from_primary, minutes, is_sound)| Event::Ask { from_primary, minutes, is_sound }),
         1 => (0..10_usize).prop_map(|record| Event::Forget { record }),
         1 => Just(Event::ChangeTemplate),
@@ -64,13 +64,12 @@ struct Instance {
     is_outdated: bool,
 }
 
-/// A backup that a pooler is taking.
+/// A backup that an instance is taking.
 struct Run {
     record: usize,
     pod: usize,
     ends: Timestamp,
-    /// True if the pooler believes that its caller still waits for the backup.
-    is_awaited: bool,
+    polled: Timestamp,
 }
 
 struct Record {
@@ -170,7 +169,7 @@ impl World {
 
     fn stored(&self, record: usize) -> Option<StoredBackup> {
         let found = self.repository.iter().find(|found| **found == record)?;
-        Some(StoredBackup { id: found.to_string(), ..StoredBackup::default() })
+        Some(StoredBackup { id: found.to_string(), ended: self.now, ..StoredBackup::default() })
     }
 
     /// One reconciliation: a step of a rollout, or a step of the backups.
@@ -193,13 +192,13 @@ impl World {
             BackupStep::Find { record, pod } => {
                 let (record, pod): (usize, _) = (record.parse().unwrap(), pod_of(&pod));
                 assert!(self.answers(pod));
-                // A pooler that takes a backup does not answer in time.
                 if self.run.as_ref().is_some_and(|run| run.pod == pod) {
+                    self.waits_for = Some(record);
                     return;
                 }
                 let part = self.records[record].part.clone().unwrap();
                 match self.stored(record) {
-                    Some(backup) => self.end(record, part::completed(&part, &backup, true, self.now)),
+                    Some(backup) => self.end(record, part::completed(&part, &backup)),
                     None => self.records[record].part = Some(part::interrupted(&part)),
                 }
             }
@@ -214,7 +213,7 @@ impl World {
                 let lasts = self.records[record].lasts;
                 self.records[record].part = Some(key().begin(record.to_string(), attempt));
                 self.records[record].begun.get_or_insert(self.now);
-                self.run = Some(Run { record, pod, ends: self.now + lasts, is_awaited: true });
+                self.run = Some(Run { record, pod, ends: self.now + lasts, polled: self.now });
                 self.waits_for = Some(record);
             }
             BackupStep::GiveUp { record } => {
@@ -239,13 +238,15 @@ impl World {
     }
 
     fn tick(&mut self) {
-        if let Some(run) = &self.run {
-            let is_connected = self.waits_for == Some(run.record) && self.answers(run.pod);
-            if self.waits_for.is_some() && !is_connected {
-                // The operator stops waiting for a silent pooler, which may not detect this.
-                self.waits_for = None;
+        self.waits_for =
+            self.waits_for.filter(|_| self.run.as_ref().is_some_and(|run| self.answers(run.pod)));
+        if let Some(run) = &mut self.run {
+            let is_connected = self.waits_for == Some(run.record);
+            if is_connected {
+                run.polled = self.now;
+                self.records[run.record].part.as_mut().unwrap().progress = Some(seen_at(self.now));
             }
-            if !run.is_awaited {
+            if run.polled + UNPOLLED <= self.now {
                 self.run = None;
             } else if run.ends <= self.now {
                 let (record, is_sound) = (run.record, self.records[run.record].is_sound);
@@ -257,7 +258,7 @@ impl World {
                     self.waits_for = None;
                     let part = self.records[record].part.clone().unwrap();
                     let part = match self.stored(record) {
-                        Some(backup) => part::completed(&part, &backup, true, self.now),
+                        Some(backup) => part::completed(&part, &backup),
                         None => part::failed(&part, "pgBackRest".to_owned(), self.now),
                     };
                     self.end(record, part);
@@ -277,13 +278,10 @@ impl World {
     fn suffer(&mut self, event: &Event) {
         match event {
             Event::Pass { seconds } => self.pass(*seconds),
-            Event::Crash { is_heard } => {
+            Event::Crash => {
                 self.waits_for = None;
                 // Another process becomes the leader after a while.
                 self.operator_from = self.now + Duration::from_secs(15);
-                if let Some(run) = &mut self.run {
-                    run.is_awaited &= !is_heard;
-                }
             }
             Event::Delete { pod } => self.delete(*pod),
             Event::Part { pod, seconds } => {
@@ -306,8 +304,7 @@ impl World {
     }
 
     /// Deletes a request. If the operator waits for its backup, the backup ends too. Otherwise, the backup would
-    /// end only when the next one starts, by the pooler's lease. The simulation has no lease, so it does not delete
-    /// such a request.
+    /// go on for a while without a record, so the simulation does not delete such a request.
     fn forget(&mut self, record: usize) {
         let is_unheard =
             self.run.as_ref().is_some_and(|run| run.record == record) && self.waits_for.is_none();
@@ -335,7 +332,7 @@ proptest! {
             world.suffer(event);
         }
         // Enough time for all requests, one after the other.
-        world.pass(3600 * (10 + world.records.len() as u64));
+        world.pass(7200 * (5 + world.records.len() as u64));
         for (index, record) in world.records.iter().enumerate() {
             let backups = world.repository.iter().filter(|found| **found == index).count();
             prop_assert!(backups <= 1);

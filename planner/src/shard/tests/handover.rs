@@ -1,6 +1,5 @@
 //! Tests of planned changes of the primary.
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use multigres_crds::v1alpha1::Switchover;
 
 use super::*;
@@ -14,7 +13,7 @@ fn drain(shard: &mut ShardState) {
     (primary.terminating, primary.awaits_handover) = (true, true);
 }
 
-fn request(shard: &mut ShardState, to: Option<&str>) {
+pub fn request(shard: &mut ShardState, to: Option<&str>) {
     let (from, to) = ("a-1".to_owned(), to.map(str::to_owned));
     shard.handovers.request = Some(Switchover { at: Time(shard.time), from, to });
 }
@@ -31,7 +30,7 @@ fn the_best_standby_takes_over() {
         (|shard| shard.pools[0].is_read_only = true, "hand over to b-0"),
         (|shard| shard.pools.iter_mut().for_each(|pool| pool.is_read_only = true), "evict a-1"),
         (|shard| shard.named("a-1").has_old_password = true, "evict a-1"),
-        (|shard| shard.backups.task = Some(BackupTask::Other), "RollingOut"),
+        (|shard| shard.backups.task = Some(BackupTask::Other), "hand over to a-0"),
     ];
     for (change, expected) in cases {
         let mut shard = shard();
@@ -74,6 +73,29 @@ fn a_terminating_primary_hands_over_if_its_pod_waits() {
         drain(&mut shard);
         assert_eq!(outcome(shard, change), expected);
     }
+}
+
+#[test]
+fn only_planned_changes_of_the_primary_wait_for_its_archive() {
+    let cases: [(Change, bool); 7] = [
+        (outdate_primary, true),
+        (|shard| shard.pools[0].desired = 1, true),
+        (|shard| request(shard, None), true),
+        (prefer_b, true),
+        (ShardState::outdate, false),
+        (drain, false),
+        (super::recover::full, false),
+    ];
+    for (index, (change, waits)) in cases.into_iter().enumerate() {
+        for backlog in [None, Some(3)] {
+            let mut passes = Passes::new(shard(), change);
+            passes.shard.backups.backlog = backlog;
+            assert_eq!(passes.during(0..101).is_empty(), waits && backlog.is_some(), "{index}");
+        }
+    }
+    let mut shard = shard();
+    shard.backups.backlog = Some(3);
+    assert_eq!(outcome(shard, outdate_primary), "AwaitingArchive");
 }
 
 #[test]

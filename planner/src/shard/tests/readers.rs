@@ -1,5 +1,6 @@
 //! Tests of shards with readers.
 
+use super::recover::{all_stranded, full};
 use super::*;
 use crate::roles::PoolerId;
 
@@ -25,18 +26,11 @@ fn readers_are_told_about_the_primary_in_turns() {
 
 #[test]
 fn readers_are_no_copies_and_take_no_backups() {
-    let cases: [(Change, &str); 5] = [
+    let cases: [(Change, &str); 4] = [
         (|shard| shard.named("a-0").outdated = Some(Outdated::Template), "AwaitingQuorum"),
         (|shard| shard.named("b-0").outdated = Some(Outdated::Template), "evict b-0"),
         (|shard| shard.pools[1].desired = 0, "b to 1"),
         (|shard| shard.ask("backup", Duration::ZERO), "backup from a-0"),
-        (
-            |shard| {
-                shard.ask("backup", Duration::ZERO);
-                shard.backups.unaware.insert("a-0".to_owned());
-            },
-            "backup from a-1, which leads",
-        ),
     ];
     for (change, expected) in cases {
         assert_eq!(outcome(with_readers(), change), expected);
@@ -71,6 +65,9 @@ fn a_voter_becomes_a_reader_only_while_the_shard_can_do_without_its_vote() {
     };
     assert_eq!(crashed(|_| {}), "delete b-0");
     assert_eq!(crashed(ShardState::unlead), "AwaitingTopology");
+    let unseen: Change =
+        |shard| shard.roles = Roles { unseen: vec!["topology".to_owned()], ..Roles::default() };
+    assert_eq!(crashed(unseen), "AwaitingTopology");
     assert_eq!(
         crashed(|shard| ["a-1", "b-1"].into_iter().for_each(|pod| shard.detach(pod))),
         "AwaitingQuorum"
@@ -84,6 +81,46 @@ fn a_voter_becomes_a_reader_only_while_the_shard_can_do_without_its_vote() {
     assert_eq!(summary(&forced.at(300)), "AwaitingTopology");
     forced.shard.named("a-0").outdated = Some(Outdated::Template);
     assert_eq!(summary(&forced.at(301)), "evict a-0");
+}
+
+#[test]
+fn a_repair_takes_a_vote_only_if_the_others_can_do_without_it() {
+    fn deadlock(shard: &mut ShardState) {
+        shard.crash("a-0");
+        shard.member("a-0").is_locked_up = true;
+    }
+    fn no_primary(shard: &mut ShardState) {
+        shard.stop("a-1");
+        shard.stop("b-0");
+        (shard.roles.primary, shard.roles.serving_writes) = (None, Truth::False);
+    }
+    let cases: [(&[Change], &str); 9] = [
+        (&[|shard| shard.stop("a-0")], "60: restart a-0"),
+        (&[no_primary], "60: restart b-0"),
+        (&[full], "30: depose a-1"),
+        (&[all_stranded], "60: depose a-1"),
+        (&[full, |shard| shard.member("b-0").in_cohort = false], ""),
+        (&[full, |shard| shard.roles.former.push(PoolerId::default())], ""),
+        (&[deadlock, ShardState::unlead], "20: restart a-0"),
+        (&[deadlock, ShardState::unlead, |shard| shard.crash("b-0")], ""),
+        (&[full, deadlock], ""),
+    ];
+    for (index, (changes, expected)) in cases.into_iter().enumerate() {
+        let mut passes =
+            Passes::new(shard(), |shard| (shard.has_readers, shard.pools[0].is_read_only) = (true, true));
+        for change in changes {
+            change(&mut passes.shard);
+        }
+        assert_eq!(passes.during(0..61).split(", ").next(), Some(expected), "{index}");
+    }
+}
+
+#[test]
+fn a_pair_gets_another_voter_before_it_loses_one() {
+    let mut shard = ShardState { has_readers: true, rolls_pairs: true, ..with_readers() };
+    (shard.pools[0].is_read_only, shard.pools[1].is_read_only) = (true, false);
+    assert_eq!(may_go(&shard, "a-0", Purpose::Replace), Err(Wait::Copies("a-0".to_owned())));
+    assert_eq!(outcome(shard, ShardState::outdate), "evict b-0");
 }
 
 #[test]

@@ -46,7 +46,13 @@ struct World {
     /// The registered poolers, and those in the cohort. Their pods may be gone.
     registered: BTreeSet<Slot>,
     cohort: BTreeSet<Slot>,
+    /// The pool that has become `readOnly`, and the poolers that have registered as readers. In the cohort, such a slot
+    /// stands for the former voter.
+    read_only: Option<usize>,
+    readers: BTreeSet<Slot>,
     primary: Option<Slot>,
+    /// The primary that catches up with its archive, and the second at which it is done.
+    backlog: Option<(Slot, u64)>,
     fault: Option<HiddenFault>,
     /// The newest acknowledged commit.
     acknowledged: u64,
@@ -75,7 +81,7 @@ struct World {
     /// Numbers of the pods that were created, and of those with a broken template.
     made: usize,
     wasted: usize,
-    /// The operator's memory, the second at which it started, and true if it started the running backup.
+    /// The operator's memory, the second at which it started, and true if it follows the running backup.
     memory: ShardMemory,
     started: u64,
     awaits_backup: bool,
@@ -117,6 +123,7 @@ struct Instance {
     template: Template,
     password: u32,
     outdated: bool,
+    is_reader: bool,
     /// True if it must end, although the cache does not show it yet.
     doomed: bool,
     terminating: bool,
@@ -194,8 +201,8 @@ impl World {
         self.pools.iter().all(|set| set.replicas.unwrap_or(0) == set.desired.unwrap_or(0))
             && i32::try_from(self.pods.len()) == Ok(self.pools.iter().filter_map(|set| set.desired).sum())
             && self.pods.iter().all(works)
-            && self.cohort.iter().eq(self.pods.keys())
-            && self.registered == self.cohort
+            && self.cohort.iter().eq(self.pods.keys().filter(|slot| !self.readers.contains(slot)))
+            && self.registered.iter().eq(self.pods.keys())
             && self.serves_writes()
             && self.secret == Some(self.password)
             && self.request.is_none()
@@ -222,7 +229,7 @@ proptest! {
             world.happen(&if replicas > 0 { Event::Scale(pool, replicas) } else { Event::Drop(pool) });
         }
         world.happen(&Event::Change(Template::Works));
-        prop_assume!(!world.needs_a_person());
+        prop_assume!(world.wanted_voters() >= 2 && !world.needs_a_person());
         world.calm_down();
         prop_assert!(world.is_done(), "{world:#?}\n{:#?}", decide(&mut world.observe(), &mut world.memory.clone()));
     }

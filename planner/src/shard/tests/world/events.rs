@@ -1,6 +1,5 @@
 //! The things that happen to a shard.
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use proptest::sample::select;
 
 use super::*;
@@ -27,6 +26,8 @@ pub enum Event {
     Scale(usize, i32),
     /// A pool is removed from the spec.
     Drop(usize),
+    /// A pool becomes `readOnly`, unless another one is.
+    ReadOnly(usize),
     /// A StatefulSet is deleted without its pods.
     Vanish(usize),
     /// Volumes grow, for which a StatefulSet is deleted without its pods.
@@ -65,6 +66,8 @@ pub enum Event {
     /// The backups get the mark of another cluster.
     Foreign,
     LoseBackups,
+    /// The primary needs five minutes to catch up with its archive.
+    Backlog,
     /// A user's disruption budget refuses all evictions.
     RefuseEvictions,
     /// The primary fails to remove members from the cohort.
@@ -88,6 +91,7 @@ fn event() -> impl Strategy<Value = Event> {
         4 => select(&[Template::Works, Template::Works, Template::NoImage, Template::NoExporter]).prop_map(Event::Change),
         4 => (pool(), 0..4_i32).prop_map(|(pool, replicas)| Event::Scale(pool, replicas)),
         1 => pool().prop_map(Event::Drop),
+        1 => pool().prop_map(Event::ReadOnly),
         1 => pool().prop_map(Event::Vanish),
         1 => pool().prop_map(Event::Grow),
         2 => any::<bool>().prop_map(|exists| Event::Secret { exists }),
@@ -113,6 +117,7 @@ fn event() -> impl Strategy<Value = Event> {
         Event::TopologyDown,
         Event::Foreign,
         Event::LoseBackups,
+        Event::Backlog,
         Event::RefuseEvictions,
         Event::RefuseDepartures,
         Event::RefuseHandovers,
@@ -148,6 +153,11 @@ impl World {
             }
             Event::Scale(pool, replicas) => self.pools[pool].desired = Some(replicas),
             Event::Drop(pool) => self.pools[pool].desired = None,
+            Event::ReadOnly(pool) => {
+                let pool = *self.read_only.get_or_insert(pool);
+                self.pods.iter_mut().for_each(|(slot, pod)| pod.outdated |= slot.0 == pool);
+            }
+            Event::Backlog => self.backlog = self.primary.map(|slot| (slot, self.now + 300)),
             Event::Vanish(pool) => self.vanish(pool),
             Event::Grow(pool) => {
                 self.vanish(pool);
@@ -238,7 +248,7 @@ impl World {
 
     /// Only corruption can hit a primary, and only members of the cohort are recruited.
     fn damage(&mut self, slot: Slot, damage: Damage) {
-        let is_standby = self.primary.is_some_and(|primary| primary != slot) && self.cohort.contains(&slot);
+        let is_standby = self.primary.is_some_and(|primary| primary != slot) && self.votes(slot);
         if let Some(volume) = self.volumes.get_mut(&slot).filter(|volume| volume.commit.is_some())
             && (is_standby || damage == Damage::Corrupt)
         {

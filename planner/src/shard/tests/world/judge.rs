@@ -10,6 +10,11 @@ impl World {
             check(self.rewind.is_none(), "a planned change disturbs a rewind");
             check(self.backup.is_none(), "a planned change disturbs a backup");
         }
+        if let Action::End { pod, .. } | Action::HandOver { from: pod, .. } = action {
+            // A forced rollout cannot spare a primary that it does not know.
+            let archives = |(slot, _)| slot == slot_of(pod) && self.answering(slot).is_some();
+            check(!(action.is_planned() && self.backlog.is_some_and(archives)), "WAL is left unarchived");
+        }
         match action {
             Action::End { pod, cause, .. } => self.judge_end(slot_of(pod), cause, &check),
             Action::HandOver { from, to, .. } => {
@@ -18,7 +23,7 @@ impl World {
                 check(self.primary == Some(from) && can_resign, "a standby hands over");
                 check(self.works(to) && self.is_present(to), "the successor does not work");
                 check(self.pods[&from].password == self.password, "the former primary cannot log in");
-                check(self.cohort.iter().all(|member| self.is_present(*member)), "a voter is away");
+                check(self.voters().all(|member| self.is_present(*member)), "a voter is away");
             }
             Action::Free(pod) | Action::LeaveCohort(pod) => {
                 check(!self.works(slot_of(pod)), "a working instance leaves the cohort");
@@ -63,17 +68,32 @@ impl World {
             return self.judge_removal(slot, check);
         }
         check(self.secret.is_some(), "the new pod cannot start");
+        self.judge_vote(slot, check);
         if cause.deposes() {
             check(!self.serves_writes(), "a primary that serves is deposed");
             let can_vote = |other: &Slot| {
                 *other == slot || (self.is_present(*other) && self.answering(*other).is_some())
             };
-            check(self.cohort.iter().all(can_vote), "the primary is deposed while a standby is away");
+            check(self.voters().all(can_vote), "the primary is deposed while a standby is away");
         } else if cause.restarts() {
             self.judge_repair(slot, check);
         } else if self.works(slot) || !cause.is_idle() {
             check(self.secret == Some(self.password), "the new pod cannot log in");
             self.judge_disruption(slot, *cause == Cause::Forced, check);
+        }
+    }
+
+    /// A voter returns as a reader only if the others serve writes without it, or can elect a primary that does.
+    fn judge_vote(&self, slot: Slot, check: &dyn Fn(bool, &str)) {
+        if self.read_only == Some(slot.0) && self.votes(slot) && !self.pods[&slot].is_reader {
+            let others: Vec<Slot> = self.cohort.iter().copied().filter(|other| *other != slot).collect();
+            let can_vote =
+                |other: &Slot| self.votes(*other) && self.is_present(*other) && self.pods[other].serving;
+            let can_elect = others.iter().all(can_vote) && self.are_enough(&others);
+            let writes_go_on = self.primary != Some(slot)
+                && self.serves_writes()
+                && self.are_enough(&self.copies(Some(slot)));
+            check(writes_go_on || can_elect, "a needed vote is given up");
         }
     }
 
@@ -89,7 +109,7 @@ impl World {
             let is_locked_out =
                 |other: &Slot| self.pods.get(other).is_some_and(|pod| pod.password != self.password);
             let others_work =
-                self.cohort.iter().all(|other| *other == slot || self.works(*other) || is_locked_out(other));
+                self.voters().all(|other| *other == slot || self.works(*other) || is_locked_out(other));
             check(others_work, "a running instance is repaired although others fail too");
         }
     }
@@ -126,7 +146,7 @@ impl World {
             check(self.cohort.iter().all(|member| self.is_present(*member)), "no election would be possible");
             // The one exception: the writes of two voters wait while one is replaced. A removal needs its copies.
             let is_pair =
-                self.pods.len() == 2 && self.pools.iter().filter_map(|set| set.desired).sum::<i32>() == 2;
+                self.pods.values().filter(|pod| !pod.is_reader).count() == 2 && self.wanted_voters() == 2;
             if is_pair {
                 check(self.serves_writes(), "one of two instances is replaced while no writes are served");
             } else {
@@ -151,12 +171,23 @@ impl World {
         assert_eq!(shard.expected(), self.pools.iter().enumerate().map(of_pool).sum::<i32>());
     }
 
-    /// The instances that exist or should exist.
+    /// The instances that exist or should exist. Without writes, nothing waits for those of a `readOnly` pool.
     fn wanted(&self) -> impl Iterator<Item = Slot> {
         let of_pool = |(index, set): (usize, &Set)| {
             (0..set.desired.max(set.replicas).unwrap_or(0)).map(move |at| (index, at))
         };
-        self.pools.iter().enumerate().flat_map(of_pool).chain(self.pods.keys().copied())
+        let held = self.read_only.filter(|_| !self.roles().is_led());
+        let slots = self.pools.iter().enumerate().flat_map(of_pool).chain(self.pods.keys().copied());
+        slots.filter(move |slot| held != Some(slot.0))
+    }
+
+    pub fn wanted_voters(&self) -> i32 {
+        let pools = self.pools.iter().enumerate().filter(|(index, _)| self.read_only != Some(*index));
+        pools.filter_map(|(_, set)| set.desired).sum()
+    }
+
+    fn voters(&self) -> impl Iterator<Item = &Slot> {
+        self.cohort.difference(&self.readers)
     }
 
     fn is_present(&self, slot: Slot) -> bool {
@@ -180,10 +211,12 @@ impl World {
     /// while the rest of the cohort works. Stranded standbys count as one fault.
     pub fn needs_a_person(&self) -> bool {
         let damage = |slot: &Slot| self.volumes.get(slot).and_then(|volume| volume.damage);
+        let keeps_vote = |slot: Slot| self.is_present(slot) && self.pods[&slot].serving && self.votes(slot);
         let is_faulty = |slot: &&Slot| {
             damage(slot).is_some_and(|damage| damage != Damage::Stranded)
                 || self.pods.get(slot).is_some_and(|pod| pod.hangs)
                 || (self.cohort.contains(slot) && !self.returns(**slot))
+|| (self.cohort.contains(slot) && self.read_only == Some(slot.0) && !keeps_vote(**slot))
                 // No standby can connect to a primary with a full volume.
                 || (self.fault == Some(HiddenFault::FullVolume) && !(self.works(**slot) && self.is_present(**slot)))
         };

@@ -1,9 +1,9 @@
 //! Simulates the operator, which observes the shard and carries out the decision.
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use multigres_crds::v1alpha1::ShardBackup;
 
 use super::*;
+use crate::roles::PoolerId;
 
 /// Durations of a backup and of a rewind, in seconds.
 const BACKUP: u64 = 100;
@@ -26,7 +26,7 @@ impl World {
                 desired,
                 current: set.replicas,
                 leftover: set.desired.is_none(),
-                is_read_only: false,
+                is_read_only: self.read_only == Some(index),
                 is_preferred: self.preferred == Some(index),
             })
         };
@@ -57,7 +57,8 @@ impl World {
                     .map(|(slot, _)| BackupTask::Take(name(slot))),
                 from_standbys: true,
                 restorable: self.memory.needs_backup(now).then_some(restorable),
-                ..Backups::default()
+                is_urgent: self.lacks_backups,
+                backlog: self.backlog.map(|_| 1),
             },
             handovers: Handovers {
                 request: self.switchover.clone(),
@@ -65,6 +66,7 @@ impl World {
                 ..Handovers::default()
             },
             rolls_pairs: true,
+            has_readers: true,
             ..ShardState::default()
         }
     }
@@ -104,15 +106,20 @@ impl World {
     }
 
     /// The roles as the poolers report them.
-    fn roles(&self) -> Roles {
+    pub fn roles(&self) -> Roles {
         if self.is_topology_down {
             return Roles { unseen: vec!["topology".to_owned()], ..Roles::default() };
         }
         let primary = self.primary.filter(|slot| self.answering(*slot).is_some());
         let mut roles = Roles { primary: primary.map(name), ..Roles::default() };
         for &slot in &self.registered {
+            let is_reader = self.readers.contains(&slot);
+            if is_reader && self.cohort.contains(&slot) {
+                roles.former.push(PoolerId { name: name(slot), ..PoolerId::default() });
+            }
             let mut member = PoolerState {
-                in_cohort: primary.is_some() && self.cohort.contains(&slot),
+                in_cohort: primary.is_some() && self.votes(slot),
+                is_reader,
                 is_locked_up: self.reached(slot).is_some_and(|pod| pod.is_locked_up),
                 ..Default::default()
             };
@@ -126,7 +133,7 @@ impl World {
                 member.has_taken_part = volume.commit.is_some();
                 member.abandoned = primary.is_some() && volume.damage == Some(Damage::Stranded);
                 member.hidden_fault = self.fault.filter(|_| is_primary);
-            } else if self.pods.get(&slot).is_some_and(|pod| pod.stuck || !pod.terminating) {
+            } else if !is_reader && self.pods.get(&slot).is_some_and(|pod| pod.stuck || !pod.terminating) {
                 // A pooler that was shut down says so in its record.
                 roles.unseen.push(name(slot));
             }
@@ -152,13 +159,18 @@ impl World {
         }
         let departures = if self.refuses_departures { &[] } else { &decision.departures[..] };
         for departure in departures {
-            let (Departure::Gone(pod) | Departure::Ended(pod)) = departure else { panic!("{departure:?}") };
+            let (Departure::Gone(pod)
+            | Departure::Ended(pod)
+            | Departure::Former(PoolerId { name: pod, .. })) = departure;
             let slot = slot_of(pod);
-            assert!(!self.works(slot), "{pod} departs although it works");
+            assert!(
+                !self.works(slot) || matches!(departure, Departure::Former(_)),
+                "{pod} departs although it works"
+            );
             if self.cohort.remove(&slot) {
                 self.end_promises();
             }
-            self.registered.retain(|other| *other != slot || matches!(departure, Departure::Ended(_)));
+            self.registered.retain(|other| *other != slot || !matches!(departure, Departure::Gone(_)));
         }
         for (index, set) in
             self.pools.iter_mut().enumerate().filter(|(_, set)| set.desired.or(set.replicas).is_some())
@@ -212,7 +224,7 @@ impl World {
                 self.request.as_mut().unwrap().part = Some(part);
                 (self.backup, self.awaits_backup) = (Some((slot_of(pod), self.now + BACKUP)), true);
             }
-            // A pooler answers only after its backup has ended.
+            Action::Backup(BackupStep::Find { .. }) if self.backup.is_some() => self.awaits_backup = true,
             Action::Backup(_) if self.backup.is_none() => self.request.as_mut().unwrap().part = None,
             Action::Backup(_)
             | Action::KeepVolume { .. }

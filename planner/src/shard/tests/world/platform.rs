@@ -38,7 +38,12 @@ impl World {
             self.volumes.entry(slot).or_default();
             self.pods.insert(
                 slot,
-                Instance { uid: self.made.to_string(), template: self.template, ..Instance::default() },
+                Instance {
+                    uid: self.made.to_string(),
+                    template: self.template,
+                    is_reader: self.read_only == Some(slot.0),
+                    ..Instance::default()
+                },
             );
         }
     }
@@ -60,6 +65,7 @@ impl World {
             if let Some(password) = self.secret.filter(|_| pod.template != Template::NoImage) {
                 (pod.alive, pod.hangs, pod.is_locked_up, pod.password) = (true, false, false, password);
                 self.registered.insert(slot);
+                self.readers.extend(pod.is_reader.then_some(slot));
             }
         } else if !pod.serving {
             pod.serving =
@@ -70,7 +76,7 @@ impl World {
             && self.fault != Some(HiddenFault::FullVolume)
         {
             (pod.follows, volume.commit) = (true, Some(self.acknowledged));
-            self.cohort.insert(slot);
+            self.cohort.extend((!pod.is_reader).then_some(slot));
         }
     }
 
@@ -81,8 +87,9 @@ impl World {
             pod.serving &= pod.alive && !pod.hangs && !pod.terminating && damage != Some(Damage::Corrupt);
             pod.follows &= pod.serving && damage.is_none();
         }
-        let serves = |slot: &Slot| self.pods.get(slot).is_some_and(|pod| pod.serving);
+        let serves = |slot: &Slot| self.pods.get(slot).is_some_and(|pod| pod.serving && !pod.is_reader);
         self.primary = self.primary.filter(serves);
+        self.backlog.take_if(|(slot, end)| self.primary != Some(*slot) || *end <= self.now);
         self.backup = self.backup.filter(|(slot, _)| serves(slot) && self.primary.is_some());
         self.awaits_backup &= self.backup.is_some() || self.request.is_none();
         self.rewind = self.rewind.filter(|(slot, _)| self.pods.get(slot).is_some_and(|pod| !pod.terminating));
@@ -98,6 +105,7 @@ impl World {
         let is_able = |(slot, pod): &(&Slot, &Instance)| {
             let Volume { commit, damage } = &self.volumes[slot];
             pod.serving
+                && !pod.is_reader
                 && commit.unwrap_or(0) >= self.acknowledged
                 && damage.is_none_or(|damage| damage == Damage::Stranded)
         };
@@ -115,16 +123,26 @@ impl World {
         }
     }
 
-    /// True if an instance is the primary, or follows it as a member of the cohort.
+    /// True if an instance is a member of the cohort, and has not returned as a reader.
+    pub fn votes(&self, slot: Slot) -> bool {
+        self.cohort.contains(&slot) && !self.readers.contains(&slot)
+    }
+
+    /// True if an instance is the primary, or follows it as a reader or as a member of the cohort.
     pub fn works(&self, slot: Slot) -> bool {
-        let follows = self.pods.get(&slot).is_some_and(|pod| pod.follows) && self.cohort.contains(&slot);
+        let follows =
+            self.pods.get(&slot).is_some_and(|pod| pod.follows && (pod.is_reader || self.votes(slot)));
         self.primary.is_some_and(|primary| primary == slot || follows)
     }
 
     /// The instances that get each commit. If one is about to be disrupted, those that will remain.
     pub fn copies(&self, without: Option<Slot>) -> Vec<Slot> {
         let stays = |slot: &Slot| without.is_none_or(|without| without != *slot && !self.pods[slot].doomed);
-        self.pods.keys().copied().filter(|slot| self.works(*slot) && stays(slot)).collect()
+        self.pods
+            .keys()
+            .copied()
+            .filter(|slot| self.works(*slot) && self.votes(*slot) && stays(slot))
+            .collect()
     }
 
     pub fn are_enough(&self, copies: &[Slot]) -> bool {
