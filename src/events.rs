@@ -74,18 +74,20 @@ pub enum EventReason {
     RolesChanged,
     /// The certificate of a gateway, or that of all components, was changed, so the pods are replaced.
     CertificateRenewed,
-    /// The credentials of the bucket with the backups were changed, so the instances are replaced.
+    /// The credentials of the bucket with the backups were changed. Before revision 6, the instances are replaced.
     CredentialsChanged,
     /// A backup was taken.
     BackupTaken,
     /// A backup failed. The message has the reason.
     BackupFailed,
-    /// A full backup takes nearly as long as Multigres v0.1.0 allows.
+    /// Not published by this version, because backups have no time limit.
     BackupSlow,
     /// The next backup is due, and the one before has not ended.
     BackupStale,
     /// PostgreSQL cannot archive its WAL, so its volume fills up.
     ArchiveFailing,
+    /// WAL is missing in the archive, so a backup is taken.
+    ArchiveGap,
     /// The retention removed backups.
     BackupsExpired,
     /// The retention could not remove backups. The message has the reason.

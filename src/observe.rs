@@ -30,7 +30,7 @@ use crate::memory::Entries;
 
 pub use classes::Classes;
 pub use cluster_index::ClusterIndex;
-pub use instance::{FailedCheck, Instance};
+pub use instance::{COPY_DATA, FailedCheck, Instance};
 pub use job::JobRun;
 pub use placement::PodPlacement;
 pub use projection::{Observed, Owner, Workload, content};

@@ -2,6 +2,7 @@
 //! never changes.
 
 pub mod backups;
+pub mod progress;
 
 mod cluster;
 mod conditions;

@@ -37,8 +37,9 @@ use std::collections::BTreeSet;
 use async_trait::async_trait;
 use futures::future::BoxFuture;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, TopologyReference, Truth};
+use multigres_planner::backup::survey::Survey;
 
-pub use backups::BackupOrder;
+pub use backups::{Archiver, BackupOrder, Run, SurveyOrder};
 pub use client::Client;
 pub use credentials::{ClientCredentials, ComponentTls};
 pub use error::Error;
@@ -201,43 +202,42 @@ pub trait Topology: Send + Sync + 'static {
         Err(Error::Absent.to_string())
     }
 
-    /// The backups of a shard, oldest first, as reported by an instance that follows the primary.
-    async fn backups(&self, _global: &Access, _shard: &MultiShardSpec) -> Result<Vec<StoredBackup>, Error> {
-        Err(Error::Absent)
-    }
-
-    /// Makes a pooler back up its shard, and returns the id of the backup. The pooler cancels the backup if this
-    /// future is dropped.
-    async fn back_up(&self, _global: &Access, _order: &BackupOrder) -> Result<String, Error> {
-        Err(Error::Absent)
-    }
-
-    /// Asks a pooler for the backup of a job. It answers only while it takes no backup itself.
-    async fn find_backup(
-        &self,
-        _global: &Access,
-        _pooler: &Id,
-        _job: &str,
-    ) -> Result<Option<StoredBackup>, Error> {
-        Err(Error::Absent)
-    }
-
-    /// Makes a pooler expire backups of its shard. Returns the ids of the removed ones.
-    async fn expire_backups(
-        &self,
-        _global: &Access,
-        _pooler: &Id,
-        _expiry: &Expiry,
-    ) -> Result<Vec<String>, Error> {
-        Err(Error::Absent)
-    }
-
-    /// The WAL segment that the primary of a shard fails to archive, if there is one.
-    async fn failed_segment(
+    /// The contents of a shard's repository, as its primary sees them.
+    async fn survey(
         &self,
         _global: &Access,
         _shard: &MultiShardSpec,
-    ) -> Result<Option<String>, Error> {
+        _order: &SurveyOrder,
+    ) -> Result<Survey, Error> {
+        Err(Error::Absent)
+    }
+
+    /// Starts a backup. It goes on without the caller for half an hour after each look at it.
+    async fn begin_backup(
+        &self,
+        _global: &Access,
+        _shard: &MultiShardSpec,
+        _order: &BackupOrder,
+    ) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    /// The state of an attempt at a backup. Ends any other attempt on its instance.
+    async fn look_at_backup(
+        &self,
+        _global: &Access,
+        _order: &BackupOrder,
+    ) -> Result<Run<StoredBackup>, Error> {
+        Err(Error::Absent)
+    }
+
+    /// Makes a primary expire backups of its shard.
+    async fn expire_backups(&self, _global: &Access, _primary: &Id, _expiry: &Expiry) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    /// The state of the archiver of a primary.
+    async fn archiver(&self, _global: &Access, _primary: &Id) -> Result<Archiver, Error> {
         Err(Error::Absent)
     }
 

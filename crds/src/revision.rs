@@ -62,6 +62,16 @@ pub enum Feature {
     QuickInitdb,
     /// `jdbcUri` selects the simple protocol, with which gateways lose no `BEGIN`.
     SimpleJdbc,
+    /// An init container copies the data of a new instance, without a time limit.
+    FirstCopy,
+    /// Running instances get changed keys of their bucket.
+    BucketKeyReload,
+    /// The certificate of a bucket's endpoint is verified.
+    VerifiedBuckets,
+    /// The backups can move to another location.
+    MovableRepository,
+    /// PostgreSQL's log is outside of its data, has a size limit, and is copied to the log of its container.
+    ContainerLog,
 }
 
 impl Feature {
@@ -82,7 +92,12 @@ impl Feature {
             | Self::PatientGateways
             | Self::Watchdog
             | Self::QuickInitdb
-            | Self::SimpleJdbc => REVISION_6,
+            | Self::SimpleJdbc
+            | Self::FirstCopy
+            | Self::BucketKeyReload
+            | Self::VerifiedBuckets
+            | Self::MovableRepository
+            | Self::ContainerLog => REVISION_6,
         }
     }
 

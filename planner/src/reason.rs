@@ -51,6 +51,8 @@ pub enum Reason {
     AwaitingDisruptionBudget,
     /// A rollout, or another backup, waits until a backup of the shard has ended.
     AwaitingBackup,
+    /// A planned change of the primary waits until it has archived its WAL, or has made no progress with it for ten minutes.
+    AwaitingArchive,
     /// A backup waits until pods of the shard have been replaced or removed, for half an hour at most.
     AwaitingRollout,
     /// Volumes are being grown. A claim that is not bound grows once it is.
@@ -138,8 +140,24 @@ pub enum Reason {
     ReplacingMember,
     /// Backups are taken as scheduled, and WAL is archived.
     BackedUp,
-    /// Backups are taken, but a full one takes nearly 30 minutes, after which Multigres v0.1.0 aborts it.
+    /// Not reported by this version, because backups have no time limit.
     BackupSlow,
+    /// Backups are taken, but their volume is nearly full, or will be within three days. Grow it, or lower the retention.
+    BackupVolumeFilling,
+    /// The repository has not been checked since the shard got its primary.
+    CheckingRepository,
+    /// The newest commits cannot be restored, because WAL is missing in the archive. The operator takes a backup at once.
+    ArchiveGap,
+    /// The repository is lost or was emptied. Bring it back, or start a new one with `kubectl multigres backup
+    /// --new-repository`.
+    RepositoryMissing,
+    /// The repository cannot be read, or is not that of this database. Correct the cause that the message names.
+    RepositoryUnusable,
+    /// The backups move to another location, which has no backup yet. Restores read the former one.
+    RepositoryMoving,
+    /// A new instance cannot copy its data from the repository. Correct the cause that the message names. The pod tries
+    /// again by itself.
+    CopyFailed,
     /// No full backup is scheduled. The WAL archive is shortened only after full backups, so it grows until its volume is
     /// full. Set `spec.backup.schedules`.
     NoSchedule,
@@ -194,6 +212,7 @@ impl Reason {
                 | Self::ImmutableField
                 | Self::ImageUnsuitable
                 | Self::BucketUnusable
+                | Self::CopyFailed
                 | Self::NameTaken
                 | Self::ApplyFailed
                 | Self::PasswordMissing

@@ -7,6 +7,7 @@ use multigres_certs::Peers;
 use multigres_crds::v1alpha1::MultiShardSpec;
 
 use super::container::{env, with_script_before};
+use super::pooler::PGDATA;
 use super::ports::PGBACKREST;
 use super::{Environment, volume};
 
@@ -42,6 +43,20 @@ pub fn client_args() -> [String; 4] {
         format!("--pgbackrest-ca-file={CERTIFICATE_PATH}/ca.crt"),
         format!("--pgbackrest-cert-file={CERTIFICATE_PATH}/{NAME}.crt"),
         format!("--pgbackrest-key-file={CERTIFICATE_PATH}/{NAME}.key"),
+    ]
+}
+
+/// Options of a backup that reads the data of a standby.
+pub fn standby_options(primary: &str) -> [String; 8] {
+    [
+        "--backup-standby=y".to_owned(),
+        format!("--pg2-host={primary}"),
+        format!("--pg2-path={PGDATA}"),
+        "--pg2-host-type=tls".to_owned(),
+        format!("--pg2-host-port={PGBACKREST}"),
+        format!("--pg2-host-ca-file={CERTIFICATE_PATH}/ca.crt"),
+        format!("--pg2-host-cert-file={CERTIFICATE_PATH}/{NAME}.crt"),
+        format!("--pg2-host-key-file={CERTIFICATE_PATH}/{NAME}.key"),
     ]
 }
 

@@ -51,7 +51,7 @@ const CONFIGURATION_DIGEST: &str = "multigres.com/configuration";
 
 pub const POOLER_DIR: &str = "/data";
 /// A subdirectory of the volume, because a restore deletes it while the other files of the pooler must be kept.
-const PGDATA: &str = "/data/pg_data";
+pub const PGDATA: &str = "/data/pg_data";
 /// Directory of the socket through which the containers of a pod reach PostgreSQL.
 pub const SOCKET_DIR: &str = "/data/pg_sockets";
 const PGCTLD_SOCKET: &str = "/data/pgctld.sock";

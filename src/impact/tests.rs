@@ -58,7 +58,8 @@ fn changes_without_effect_on_pods_are_not_listed() {
 
 #[test]
 fn a_move_of_backups_removes_no_volume() {
-    let lines = consequences(|cluster| cluster["spec"]["backup"] = json!({"s3": {"bucket": "b", "region": "r"}}));
+    let lines =
+        consequences(|cluster| cluster["spec"]["backup"] = json!({"s3": {"bucket": "b", "region": "r"}}));
     assert!(!lines.is_empty() && lines.iter().all(|line| !line.contains("removed")), "{lines:?}");
 }
 

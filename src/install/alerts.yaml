@@ -99,6 +99,17 @@
   over: |-
     The reason of the condition `BackedUp` is no longer `ArchiveFailing`. PostgreSQL tries again every minute.
 
+- name: MultigresBackupVolumeFilling
+  severity: warning
+  expr: multigres_operator_backup_volume_filling == 1
+  for: 15m
+  summary: A backup volume of database "DATABASE" of cluster "NAMESPACE/CLUSTER" will soon be full
+  command: kubectl --namespace NAMESPACE describe multigrescluster CLUSTER
+  risk: Once it is full, backups fail and WAL fills the data volume. Then PostgreSQL stops.
+  remedy: |-
+    Grow the volume, lower the retention, or move the backups to a bucket ([backups.md](backups.md#the-size-of-the-volume)).
+  over: The volume has room for the backups and the WAL of the next three days, and a tenth of its size beyond that.
+
 - name: MultigresDrillFailed
   severity: critical
   expr: multigres_operator_cluster_condition{type="BackedUp", status="False", reason="DrillFailed"} == 1
@@ -117,7 +128,7 @@
 - name: MultigresNotBackedUp
   severity: warning
   expr: |-
-    multigres_operator_cluster_condition{type="BackedUp", status="False", reason!~"ArchiveFailing|DrillFailed"} == 1
+    multigres_operator_cluster_condition{type="BackedUp", status!="True", reason!~"ArchiveFailing|DrillFailed"} == 1
   for: 15m
   summary: "Cluster \"NAMESPACE/CLUSTER\" is not backed up as planned: REASON"
   command: kubectl --namespace NAMESPACE get multigresbackups

@@ -176,6 +176,8 @@ fn namespaced_rules() -> Vec<Value> {
         // Rollouts: healthy pods are evicted, pods that serve nothing are deleted.
         rule("", &["pods"], &["list", "watch", "delete"]),
         rule("", &["pods/eviction"], &["create"]),
+        // Read the progress of pods that copy a backup.
+        rule("", &["pods/log"], &["get"]),
         rule("events.k8s.io", &["events"], &["create", "patch"]),
     ]
 }

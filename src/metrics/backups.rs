@@ -28,10 +28,12 @@ pub struct ShardGauges {
     pub drill: Option<i64>,
     /// True if WAL cannot be archived.
     pub archive_fails: bool,
+    /// True if the backup volume will soon be full.
+    pub fills_up: bool,
 }
 
 /// Each value combines the shards of a database.
-const FAMILIES: [ObjectFamily<Vec<ShardGauges>>; 5] = [
+const FAMILIES: [ObjectFamily<Vec<ShardGauges>>; 6] = [
     ("backup_last_success_timestamp_seconds", "End of the last successful backup", Gauge, |shards| {
         shards.iter().map(|shard| shard.last_success).min()
     }),
@@ -45,6 +47,12 @@ const FAMILIES: [ObjectFamily<Vec<ShardGauges>>; 5] = [
     ("archive_failing", "1 if PostgreSQL cannot archive its WAL; else 0", Gauge, |shards| {
         Some(shards.iter().any(|shard| shard.archive_fails).into())
     }),
+    (
+        "backup_volume_filling",
+        "1 if a backup volume is nearly full, or will be within three days; else 0",
+        Gauge,
+        |shards| Some(shards.iter().any(|shard| shard.fills_up).into()),
+    ),
 ];
 
 impl Collector for Gathered<PerObject<ShardGauges>> {

@@ -17,6 +17,8 @@ const SERVING: [&str; 2] = ["pgctld", "multipooler"];
 const PREPARING: [&str; 2] = ["install-pgctld", "check-image"];
 /// The init container that checks the bucket of a new shard.
 const CHECK_BUCKET: &str = "check-bucket";
+/// The init container that copies the data of a new instance.
+pub const COPY_DATA: &str = "copy-data";
 
 /// The label in which a StatefulSet stores the name of each pod.
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
@@ -45,6 +47,8 @@ pub struct Instance {
     pub edited: BTreeSet<String>,
     /// Version of the password Secret for which the pod was created.
     pub password_version: Option<String>,
+    /// True while the container [`COPY_DATA`] runs.
+    pub is_copying: bool,
     /// The check that keeps the pod from starting.
     pub failed_check: Option<FailedCheck>,
 }
@@ -57,6 +61,11 @@ pub enum FailedCheck {
         /// The image.
         image: String,
         /// The requirement that it does not meet.
+        why: String,
+    },
+    /// The data cannot be copied from the repository.
+    Copy {
+        /// The problem, and what to do about it.
         why: String,
     },
     /// The bucket for the backups cannot be used.
@@ -85,6 +94,7 @@ impl Instance {
             serving: is_serving(pod),
             has_own_name_label: has_own_name_label(pod),
             placement: PodPlacement::project(pod),
+            is_copying: init_containers(pod).any(is_copying),
             failed_check: failed_check(pod, &images),
             images,
             edited: edited(pod),
@@ -123,15 +133,24 @@ fn is_serving(pod: &Value) -> bool {
         || (by_kubelet && serving_containers(pod, |status| status["ready"] == true))
 }
 
+fn init_containers(pod: &Value) -> impl Iterator<Item = &Value> {
+    pod["status"]["initContainerStatuses"].as_array().into_iter().flatten()
+}
+
+fn is_copying(container: &Value) -> bool {
+    container["name"] == COPY_DATA && container["state"].get("running").is_some()
+}
+
 /// The first check that has failed. While the kubelet tries it again, the message is that of the last attempt.
 fn failed_check(pod: &Value, images: &BTreeMap<String, String>) -> Option<FailedCheck> {
-    let mut statuses = pod["status"]["initContainerStatuses"].as_array().into_iter().flatten();
-    statuses.find_map(|status| {
+    // Another attempt at a copy can take hours.
+    init_containers(pod).filter(|status| !is_copying(status)).find_map(|status| {
         let ended = ["state", "lastState"].iter().find_map(|state| status[*state].get("terminated"))?;
         let message = ended["message"].as_str().filter(|_| ended["exitCode"] != 0)?.trim();
         let why = (!message.is_empty()).then(|| message.to_owned())?;
         match status["name"].as_str()? {
             CHECK_BUCKET => Some(FailedCheck::Bucket { why }),
+            COPY_DATA => Some(FailedCheck::Copy { why }),
             name if PREPARING.contains(&name) => {
                 Some(FailedCheck::Image { image: images.get(name)?.clone(), why })
             }
@@ -240,6 +259,8 @@ mod tests {
         let image = || Some(FailedCheck::Image { image: "postgres:15".into(), why: "it lacks psql".into() });
         for (name, state, last, expected) in [
             ("check-bucket", &ended(1, "403"), json!({}), Some(FailedCheck::Bucket { why: "403".into() })),
+            ("copy-data", &waiting, ended(1, "403"), Some(FailedCheck::Copy { why: "403".into() })),
+            ("copy-data", &running, ended(1, "403"), None),
             ("check-image", &lacking, json!({}), image()),
             ("check-image", &waiting, lacking.clone(), image()),
             ("check-image", &running, lacking.clone(), image()),

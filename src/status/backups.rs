@@ -3,6 +3,7 @@
 mod database;
 mod health;
 pub mod record;
+pub mod repository;
 
-pub use database::over_all;
+pub use database::{MAX_LISTED, over_all, set_ranges};
 pub use health::{BACKED_UP, Health};

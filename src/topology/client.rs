@@ -21,8 +21,8 @@ use super::proto::multigres::{Cell, Id, MultiPooler, Status, StatusResponse};
 use super::registered::Registered;
 use super::roles::{ObservedPooler, cohort_leader, roles};
 use super::{
-    ATTEMPTS, Access, BackupOrder, Error, EtcdState, Expiry, MemberChange, RecordWrite, Roles, StoredBackup,
-    Topology, backups, orch, poolers, prefix, readers, repair, root, sql,
+    ATTEMPTS, Access, Archiver, BackupOrder, Error, EtcdState, Expiry, MemberChange, RecordWrite, Roles, Run,
+    StoredBackup, Survey, SurveyOrder, Topology, backups, orch, poolers, prefix, readers, repair, root, sql,
 };
 
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
@@ -426,29 +426,38 @@ impl Topology for Client {
         hand_over(global, shard, order, hurry).await
     }
 
-    async fn backups(&self, global: &Access, shard: &MultiShardSpec) -> Result<Vec<StoredBackup>, Error> {
-        let (poolers, _) = observe_poolers(global, shard).await;
-        // Ask a standby, because listing backups blocks a pooler.
-        let follower = poolers.iter().find(|observed| observed.streams());
-        let follower = follower.ok_or_else(|| Error::NotRegistered { what: "a standby".to_owned() })?;
-        backups::list(follower.record()).await
+    async fn survey(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        order: &SurveyOrder,
+    ) -> Result<Survey, Error> {
+        backups::survey(&global.pooler(&order.primary).await?, shard, order).await
     }
 
-    async fn back_up(&self, global: &Access, order: &BackupOrder) -> Result<String, Error> {
-        backups::back_up(&global.pooler(&order.pooler).await?, order).await
+    async fn begin_backup(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        order: &BackupOrder,
+    ) -> Result<(), Error> {
+        let primary = match &order.primary {
+            Some(primary) => Some(global.pooler(primary).await?.hostname.clone()),
+            None => None,
+        };
+        backups::begin(&global.pooler(&order.pooler).await?, primary.as_deref(), shard, order).await
     }
 
-    async fn find_backup(&self, global: &Access, id: &Id, job: &str) -> Result<Option<StoredBackup>, Error> {
-        backups::find(&global.pooler(id).await?, job).await
+    async fn look_at_backup(&self, global: &Access, order: &BackupOrder) -> Result<Run<StoredBackup>, Error> {
+        backups::look(&global.pooler(&order.pooler).await?, order).await
     }
 
-    async fn expire_backups(&self, global: &Access, id: &Id, expiry: &Expiry) -> Result<Vec<String>, Error> {
-        backups::expire(&global.pooler(id).await?, expiry).await
+    async fn expire_backups(&self, global: &Access, primary: &Id, expiry: &Expiry) -> Result<(), Error> {
+        backups::expire(&global.pooler(primary).await?, expiry).await
     }
 
-    async fn failed_segment(&self, global: &Access, shard: &MultiShardSpec) -> Result<Option<String>, Error> {
-        let (poolers, _) = observe_poolers(global, shard).await;
-        backups::failed_segment(leader_of(&poolers)?.pooler).await
+    async fn archiver(&self, global: &Access, primary: &Id) -> Result<Archiver, Error> {
+        backups::archiver(&global.pooler(primary).await?).await
     }
 
     async fn execute(

@@ -3,8 +3,6 @@
 //! The operator itself does not connect to buckets. PostgreSQL has the program, the identity and the network with which
 //! it archives its WAL there, so no further pod is needed, and none restarts.
 
-use std::time::Duration;
-
 use super::proto::multigres::MultiPooler;
 use super::registered::Registered;
 use super::{Error, Owner, sql};
@@ -12,16 +10,10 @@ use crate::build::bucket_mark;
 
 /// File with the output of the script, and its exit code in the last line.
 const RESULT: &str = "/data/bucket-mark";
-/// Longest duration of the script.
-const BOUND: Duration = Duration::from_secs(30);
 
 /// Marks the prefix of a shard, unless it has a foreign mark. In that case, returns what to do.
 pub async fn mark(primary: &Registered<MultiPooler>, owner: &Owner) -> Result<Option<String>, Error> {
-    let program = format!("(\n{}) >{RESULT} 2>&1; echo $? >>{RESULT}", bucket_mark::for_primary(owner));
-    sql::execute(primary, format!("copy (select where false) to program $mark${program}$mark$"), BOUND)
-        .await?;
-    let result = sql::execute(primary, format!("select pg_catalog.pg_read_file('{RESULT}')"), BOUND).await?;
-    verdict(&result.unwrap_or_default())
+    verdict(&sql::shell(primary, &bucket_mark::for_primary(owner), RESULT).await?)
 }
 
 fn verdict(result: &str) -> Result<Option<String>, Error> {

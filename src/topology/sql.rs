@@ -18,16 +18,22 @@ const EXECUTE_QUERY: [&str; 2] = [
     "/multipoolerservice.MultipoolerService/ExecuteQuery",
 ];
 
+/// Longest duration of a script.
+const SCRIPT: Duration = Duration::from_secs(30);
 /// Number of connections that a pooler opens in advance. To check logins, it never opens more than these.
 const SPARE: usize = 5;
 /// Keeps a connection busy for long enough that the next query needs another one.
 const PAUSE: &str = "select pg_catalog.pg_sleep(0.2)";
 /// Settings of the operator's sessions. They override those of a database whose superuser has none of its own yet.
-const SESSION: [(&str, &str); 4] = [
+const SESSION: [(&str, &str); 7] = [
     ("search_path", SEARCH_PATH),
     ("role", "none"),
     ("default_transaction_read_only", "off"),
     ("statement_timeout", "0"),
+    // Statements may have the verifier of a password, and more people can read the log than the Secrets.
+    ("log_statement", "none"),
+    ("log_min_error_statement", "panic"),
+    ("log_min_duration_statement", "-1"),
 ];
 
 /// Runs statements on a primary, in one transaction. Returns the first value, if the first statement has a result.
@@ -36,14 +42,34 @@ pub async fn execute(
     statements: String,
     bound: Duration,
 ) -> Result<Option<String>, Error> {
+    in_session(primary, Some(Target { pooler_type: PoolerType::Primary.into() }), statements, bound).await
+}
+
+/// Runs a shell script in the container of PostgreSQL, also of a standby. Returns its output, and its exit code in the
+/// last line. Both pass through a file.
+pub async fn shell(pooler: &Registered<MultiPooler>, script: &str, file: &str) -> Result<String, Error> {
+    let program = format!("(\n{script}\n) >{file} 2>&1; echo $? >>{file}");
+    let program = program.replace('\\', r"\\").replace('\'', "''");
+    in_session(pooler, None, format!("copy (select where false) to program E'{program}'"), SCRIPT).await?;
+    let output =
+        in_session(pooler, None, format!("select pg_catalog.pg_read_file('{file}')"), SCRIPT).await?;
+    Ok(output.unwrap_or_default())
+}
+
+async fn in_session(
+    pooler: &Registered<MultiPooler>,
+    target: Option<Target>,
+    query: String,
+    bound: Duration,
+) -> Result<Option<String>, Error> {
     // A `set` among the statements would hide the result, because a pooler returns only the first one.
     let session_settings = SESSION.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
-    let request = ExecuteQueryRequest {
-        query: statements,
-        target: Some(Target { pooler_type: PoolerType::Primary.into() }),
-        options: Some(ExecuteOptions { session_settings }),
-    };
-    run(primary, request, bound).await
+    run(
+        pooler,
+        ExecuteQueryRequest { query, target, options: Some(ExecuteOptions { session_settings }) },
+        bound,
+    )
+    .await
 }
 
 /// True if a standby streams from a primary. This costs its pooler much less than its status.

@@ -41,7 +41,7 @@ const RESTORING: &str =
     r#"namespace="shop",cluster="prod",type="Progressing",status="True",reason="Restoring""#;
 
 /// Time series of a healthy cluster for two hours.
-const HEALTHY: [Series; 20] = [
+const HEALTHY: [Series; 21] = [
     ("leader", r#"instance="a""#, "1x240"),
     ("leader", r#"instance="b""#, "0x240"),
     ("queue_oldest_seconds", r#"kind="MultiShard""#, "0x240"),
@@ -52,6 +52,7 @@ const HEALTHY: [Series; 20] = [
     ("replication_members_joined", SHARD, "3x240"),
     ("instances_desired", SHARD, "3x240"),
     ("archive_failing", DATABASE, "0x240"),
+    ("backup_volume_filling", DATABASE, "0x240"),
     ("cluster_condition", AVAILABLE, "1x240"),
     ("cluster_condition", BACKED_UP, "1x240"),
     ("cluster_condition", NOT_STALLED, "1x240"),
@@ -65,7 +66,7 @@ const HEALTHY: [Series; 20] = [
 ];
 
 /// Cases: the time series that differ from those of a healthy cluster, and the expected alert.
-const CASES: [(&str, &[Series], Option<&str>); 28] = [
+const CASES: [(&str, &[Series], Option<&str>); 29] = [
     ("a healthy cluster", &[], None),
     (
         "a rollout",
@@ -138,6 +139,11 @@ const CASES: [(&str, &[Series], Option<&str>); 28] = [
     ),
     ("one copy", &[("replication_members_joined", SHARD, "3x100 1x140")], Some("MultigresOneCopyLeft")),
     ("a full archive", &[("archive_failing", DATABASE, "0x100 1x140")], Some("MultigresArchiveFailing")),
+    (
+        "a growing archive",
+        &[("backup_volume_filling", DATABASE, "0x100 1x140")],
+        Some("MultigresBackupVolumeFilling"),
+    ),
     ("no backup", &[("cluster_condition", BACKUP_STALE, "_x100 1x140")], Some("MultigresNotBackedUp")),
     (
         "a backup that fails",

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::jiff::Timestamp;
 use kube::api::{Api, ListParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config, ResourceExt};
@@ -20,7 +21,7 @@ use multigres_operator::metrics::Metrics;
 use multigres_operator::observe::{ClusterIndex, Scope};
 use multigres_operator::server::Readiness;
 use multigres_operator::topology::{
-    Access, BackupOrder, Error, PoolerId, PoolerState, Role, Roles, Topology,
+    Access, BackupOrder, Error, PoolerId, PoolerState, Role, Roles, Run, StoredBackup, Topology,
 };
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -70,8 +71,13 @@ impl Topology for Joined {
         }
     }
 
-    async fn back_up(&self, _: &Access, _: &BackupOrder) -> Result<String, Error> {
-        Ok("20260101-020000F".to_owned())
+    async fn begin_backup(&self, _: &Access, _: &MultiShardSpec, _: &BackupOrder) -> Result<(), Error> {
+        Ok(())
+    }
+
+    async fn look_at_backup(&self, _: &Access, _: &BackupOrder) -> Result<Run<StoredBackup>, Error> {
+        let (id, ended) = ("20260101-020000F".to_owned(), Timestamp::now());
+        Ok(Run::Done(StoredBackup { id, ended, complete: true, ..StoredBackup::default() }))
     }
 
     async fn trigger_recovery(&self, _: &Access, _: &str) -> Result<Option<Vec<String>>, Error> {

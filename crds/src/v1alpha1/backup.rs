@@ -47,7 +47,7 @@ impl Backup {
     /// The numbers of backups that are kept, with defaults.
     pub fn retention(&self) -> BackupRetention {
         let written = self.retention.unwrap_or_default();
-        BackupRetention { full: Some(written.full()), differential: Some(written.differential()) }
+        BackupRetention { full: Some(written.full()), differential: Some(written.differential()), ..written }
     }
 }
 
@@ -81,12 +81,21 @@ pub struct S3Backup {
     /// Secret with keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. Default: the identity of the pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credentials_secret_ref: Option<LocalObjectReference>,
-    /// Secret with key `ca.crt`: the authority of the certificate of `endpoint`, for restores and drills.
+    /// Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_secret_ref: Option<LocalObjectReference>,
+    /// Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub insecure_skip_verify: Option<bool>,
 }
 
 impl S3Backup {
+    /// True if both name the same place, whatever their credentials are.
+    pub fn is_same_place(&self, other: &Self) -> bool {
+        (&self.bucket, &self.region, &self.endpoint, &self.key_prefix)
+            == (&other.bucket, &other.region, &other.endpoint, &other.key_prefix)
+    }
+
     /// Prefix of the keys of a database's backups. Multigres gives the backups of all databases the same name, so
     /// each database needs its own prefix.
     pub fn prefix(&self, cluster: &str, database: &str) -> String {
@@ -158,6 +167,10 @@ pub struct BackupRetention {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 9999))]
     pub differential: Option<i32>,
+    /// Days to which restores reach back at least. More than `full` backups are kept if this needs them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 9999))]
+    pub days: Option<i32>,
 }
 
 impl BackupRetention {

@@ -7,13 +7,13 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::backup::{Backup, RestoreFrom, S3Backup};
+use super::backup::{Backup, RestoreClaim, RestoreFrom, RestoreRepository, S3Backup};
 use super::common::*;
 use super::databases::{DatabaseRole, PoolType};
 use super::gateway::GatewayTls;
 use super::pods::*;
 use super::primaries::{PrimaryPreference, Switchover, SwitchoverStatus};
-use super::status::{BackupStatus, ReadSecret, RolloutStatus, Truth};
+use super::status::{BackupStatus, CopyProgress, ReadSecret, RolloutStatus, Truth};
 use super::unit::{ShardAddress, Unit};
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
 use crate::names;
@@ -298,6 +298,23 @@ impl MultiShardSpec {
         s3.shard_prefix(&self.published_as())
     }
 
+    /// The location in which the shard should have its backups.
+    pub fn repository(&self) -> RestoreRepository {
+        let claim = || RestoreClaim { name: self.names().backup(), path: None };
+        RestoreRepository { s3: self.backup.s3.clone(), claim: self.backup.s3.is_none().then(claim) }
+    }
+
+    /// The location that still has the backups of the shard, if they are moving to that of this spec.
+    pub fn former_repository<'s>(
+        &self,
+        status: Option<&'s MultiShardStatus>,
+    ) -> Option<&'s RestoreRepository> {
+        status?.repository.as_ref().filter(|former| match (&former.s3, &self.backup.s3) {
+            (Some(former), Some(wanted)) => !former.is_same_place(wanted),
+            (former, wanted) => former.is_some() != wanted.is_some(),
+        })
+    }
+
     /// True for the shard that does what is done once for its database.
     pub fn leads_database(&self) -> bool {
         self.database_record.as_ref().is_some_and(|record| record.lead.is_none())
@@ -360,6 +377,12 @@ pub struct MultiShardStatus {
     /// Backups of this shard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupStatus>,
+    /// The location of these backups. While the repository moves, it is the former one, until the new one has a backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repository: Option<RestoreRepository>,
+    /// The pods that copy a backup to their volume, by name: new instances, and that of a restore.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub copies: BTreeMap<String, CopyProgress>,
     /// Roles for applications and for the PostgreSQL exporter that can log in.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 101))]

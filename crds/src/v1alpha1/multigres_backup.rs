@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::backup::BackupType;
-use super::status::condition;
+use super::status::{CopyProgress, condition};
 
 /// One backup of a database, over all its shards.
 #[derive(CustomResource, Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -62,6 +62,9 @@ pub struct MultigresBackupSpec {
     /// Takes the backup from the primary, even if a standby could take it. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub force_primary: Option<bool>,
+    /// Starts a new repository for each shard that has lost its own. An existing one is kept. Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_repository: Option<bool>,
     /// The schedule of the backup. Only the operator sets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32))]
@@ -163,9 +166,12 @@ pub struct ShardBackup {
     /// WAL position at which the backup ended.
     #[serde(default, skip_serializing_if = "Option::is_none", rename = "stopLSN")]
     pub stop_lsn: Option<String>,
-    /// True once every file of the backup was read again. Multigres v0.1.0 does not report the result, but a drill does.
+    /// True once every file of the backup was read again, and had its checksum.
     #[serde(default)]
     pub verified: bool,
+    /// Progress of the running backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub progress: Option<CopyProgress>,
     /// Reason why there is no backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,

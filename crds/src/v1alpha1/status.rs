@@ -204,15 +204,50 @@ pub struct BackupStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100))]
     pub full: Vec<Time>,
-    /// The earliest moment to which the data can be restored.
+    /// Start of the range in `recoverable` that reaches the present. Absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earliest_recoverable: Option<Time>,
+    /// The times to which the data can be restored, oldest first. The WAL archive has gaps between them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100))]
+    pub recoverable: Vec<RecoverableRange>,
     /// Time of the next scheduled backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_scheduled: Option<Time>,
     /// The last drill.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_drill: Option<DrillStatus>,
+}
+
+/// Times without a gap in the WAL archive. Both ends can be restored.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct RecoverableRange {
+    /// The first time.
+    pub from: Time,
+    /// The last time. Absent while the range grows, because WAL is archived.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<Time>,
+}
+
+/// Progress of a backup, of a restore, or of the first copy of an instance.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CopyProgress {
+    /// Time of the observation.
+    pub time: Time,
+    /// Bytes of the database that are done.
+    #[schemars(range(min = 0))]
+    pub bytes: i64,
+    /// Size of the database, in bytes.
+    #[schemars(range(min = 0))]
+    pub total_bytes: i64,
+    /// Average rate of this attempt.
+    #[schemars(range(min = 0))]
+    pub bytes_per_second: i64,
+    /// Time that the rest takes at this rate. Absent until something is copied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0))]
+    pub seconds_left: Option<i64>,
 }
 
 /// A finished drill.

@@ -48,7 +48,7 @@ impl ShardId {
         part.table_group == self.table_group && part.shard == self.shard
     }
 
-    /// The name by which poolers know the shard's backup for a MultigresBackup. It begins with a time, as in
+    /// The name by which the repository knows the shard's backup for a MultigresBackup. It begins with a time, as in
     /// Multigres' own names, and is the same for each attempt.
     pub fn job(&self, record: &MultigresBackup) -> String {
         let created =
@@ -80,22 +80,23 @@ pub fn interrupted(part: &ShardBackup) -> ShardBackup {
     ShardBackup { pooler: None, from_primary: false, ..part.clone() }
 }
 
-/// The part of a finished backup. `verified` is true if the pooler has confirmed the verification.
-pub fn completed(part: &ShardBackup, backup: &StoredBackup, verified: bool, now: Timestamp) -> ShardBackup {
+/// The part of a backup that was taken and verified.
+pub fn completed(part: &ShardBackup, backup: &StoredBackup) -> ShardBackup {
     ShardBackup {
         backup_id: Some(backup.id.clone()),
         from_primary: backup.from_primary,
         size_bytes: i64::try_from(backup.size).ok(),
-        stop_lsn: Some(backup.stop_lsn.clone()).filter(|lsn| !lsn.is_empty()),
-        verified,
-        completion_time: Some(Time(now)),
+        stop_lsn: Some(backup.stop.to_string()),
+        verified: true,
+        completion_time: Some(Time(backup.ended)),
+        progress: None,
         ..part.clone()
     }
 }
 
 /// The part of a failed backup, with the reason.
 pub fn failed(part: &ShardBackup, why: String, now: Timestamp) -> ShardBackup {
-    ShardBackup { error: Some(why), completion_time: Some(Time(now)), ..part.clone() }
+    ShardBackup { error: Some(why), completion_time: Some(Time(now)), progress: None, ..part.clone() }
 }
 
 /// True if the backup has succeeded or failed.

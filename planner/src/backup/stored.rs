@@ -5,11 +5,10 @@
 use std::collections::BTreeSet;
 
 use k8s_openapi::jiff::Timestamp;
-use k8s_openapi::jiff::civil::DateTime;
-use k8s_openapi::jiff::tz::TimeZone;
 use multigres_crds::v1alpha1::{BackupRetention, BackupType};
 
 use super::part::expendable;
+use super::wal::Position;
 
 /// Number of failed full backups that are kept in addition to the good ones. It is less than the number of failed
 /// MultigresBackups that are kept, because a backup without its MultigresBackup counts as good.
@@ -40,11 +39,17 @@ pub struct StoredBackup {
     pub complete: bool,
     /// Uncompressed size of the data.
     pub size: u64,
+    /// Its size in the repository, without the backups that it builds on.
+    pub stored_size: u64,
+    /// The timeline on which it was taken.
+    pub timeline: u32,
+    /// WAL position from which a restore replays.
+    pub start: Position,
     /// WAL position at which it is consistent.
-    pub stop_lsn: String,
-    /// Service id of the pooler that took it.
-    pub pooler: String,
-    /// True if this pooler was the primary.
+    pub stop: Position,
+    /// The first time for which pgBackRest restores from it.
+    pub ended: Timestamp,
+    /// True if the primary took it.
     pub from_primary: bool,
 }
 
@@ -58,11 +63,39 @@ pub fn kind(id: &str) -> Option<BackupType> {
     }
 }
 
-/// The start time of a backup, from its label.
-pub fn taken(id: &str) -> Option<Timestamp> {
-    let (_, own) = id.rsplit_once('_').unwrap_or(("", id));
-    let time = DateTime::strptime("%Y%m%d-%H%M%S", own.get(..15)?).ok()?;
-    Some(time.to_zoned(TimeZone::UTC).ok()?.timestamp())
+impl Expiry {
+    /// Removes the full backups that this expires, and those that build on them.
+    pub fn apply(&self, backups: &mut Vec<StoredBackup>) {
+        match self {
+            Self::Backup(id) => backups.retain(|backup| !backup.id.starts_with(id)),
+            Self::Beyond { full, .. } => {
+                let newest_first = backups.iter().enumerate().rev().filter(|(_, backup)| backup.is_full());
+                let oldest = newest_first.take(usize::try_from(*full).unwrap_or(usize::MAX)).last();
+                backups.drain(..oldest.map_or(0, |(index, _)| index));
+            }
+        }
+    }
+}
+
+impl StoredBackup {
+    /// True if it builds on no other backup.
+    pub fn is_full(&self) -> bool {
+        kind(&self.id) == Some(BackupType::Full)
+    }
+}
+
+/// The retention with a number of full backups that also covers its days: all from these days, and one before.
+pub fn counted(
+    retention: BackupRetention,
+    ends: impl Iterator<Item = Timestamp>,
+    now: Timestamp,
+) -> BackupRetention {
+    let Some(days) = retention.days else { return retention };
+    let recent = ends.filter(|ended| now.duration_since(*ended).as_hours() < i64::from(days) * 24).count();
+    BackupRetention {
+        full: Some(retention.full().max(i32::try_from(recent + 1).unwrap_or(i32::MAX))),
+        ..retention
+    }
 }
 
 /// The command to expire backups, if more exist than the retention keeps. Backups of `failed` jobs do not count.
@@ -92,7 +125,7 @@ fn surplus(
     let is_surplus = full > kept(retention.full()) || old.into_iter().any(|kind| *kind != BackupType::Full);
     // pgBackRest also counts failed backups, and would keep them instead of an older good one. So the number of
     // full backups to keep is raised by the number of failed ones.
-    let newest_first = backups.iter().rev().filter(|backup| kind(&backup.id) == Some(BackupType::Full));
+    let newest_first = backups.iter().rev().filter(|backup| backup.is_full());
     let mut missing = kept(retention.full());
     let needed = newest_first.take_while(|backup| {
         let is_needed = missing > 0;
@@ -121,9 +154,7 @@ pub fn abandoned(
     // Usually there is none, and the jobs need not be collected.
     expendable.peek()?;
     let (jobs, failed) = (jobs(), failed());
-    let full = |backup: &&StoredBackup| {
-        backup.complete && kind(&backup.id) == Some(BackupType::Full) && !failed.contains(&backup.job)
-    };
+    let full = |backup: &&StoredBackup| backup.complete && backup.is_full() && !failed.contains(&backup.job);
     let is_last = |backup: &StoredBackup| full(&backup) && backups.iter().filter(full).count() == 1;
     let abandoned = expendable.find(|backup| !jobs.contains(&backup.job) && !is_last(backup));
     abandoned.map(|backup| Expiry::Backup(backup.id.clone()))
@@ -158,25 +189,15 @@ mod tests {
     }
 
     #[test]
-    fn the_type_and_time_of_a_backup_are_read_from_its_id() {
-        for (id, expected, time) in [
-            ("20261130-020003F", Some(BackupType::Full), Some("2026-11-30T02:00:03Z")),
-            (
-                "20261130-020003F_20261130-031500D",
-                Some(BackupType::Differential),
-                Some("2026-11-30T03:15:00Z"),
-            ),
-            (
-                "20261130-020003F_20261201-001500I",
-                Some(BackupType::Incremental),
-                Some("2026-12-01T00:15:00Z"),
-            ),
-            ("", None, None),
-            ("latest", None, None),
-            ("20261330-020003F", Some(BackupType::Full), None),
+    fn a_label_tells_the_type() {
+        for (id, expected) in [
+            ("20261130-020003F", Some(BackupType::Full)),
+            ("20261130-020003F_20261130-031500D", Some(BackupType::Differential)),
+            ("20261130-020003F_20261201-001500I", Some(BackupType::Incremental)),
+            ("", None),
+            ("latest", None),
         ] {
-            let time: Option<Timestamp> = time.map(|time| time.parse().unwrap());
-            assert_eq!((kind(id), taken(id)), (expected, time), "{id}");
+            assert_eq!(kind(id), expected, "{id}");
         }
     }
 
@@ -204,9 +225,34 @@ mod tests {
                 ..StoredBackup::default()
             };
             let stored: Vec<StoredBackup> = backups.chars().map(stored).collect();
-            let retention = BackupRetention { full: Some(full), differential: Some(differential) };
+            let retention =
+                BackupRetention { full: Some(full), differential: Some(differential), days: None };
             let expected = is_expired.then_some(Expiry::Beyond { full, differential });
             assert_eq!(expiry(&stored, BTreeSet::new, retention), expected, "{backups}");
+        }
+    }
+
+    #[test]
+    fn restores_reach_back_as_many_days_as_the_retention_says() {
+        let day = |day: i64| Timestamp::from_second(day * 86_400).unwrap();
+        for (full, days, expected) in [(2, None, 2), (2, Some(1), 2), (2, Some(5), 4), (9, Some(5), 9)] {
+            let retention = BackupRetention { full: Some(full), differential: None, days };
+            assert_eq!(counted(retention, [1, 3, 5, 7, 9].map(day).into_iter(), day(9)).full(), expected);
+        }
+    }
+
+    #[test]
+    fn an_expiry_takes_dependent_backups_along() {
+        let beyond = |full| Expiry::Beyond { full, differential: 1 };
+        for (expiry, expected) in [
+            (beyond(1), "2F 2F_3I"),
+            (beyond(3), "1F 1F_2D 2F 2F_3I"),
+            (Expiry::Backup("2F".to_owned()), "1F 1F_2D"),
+        ] {
+            let stored = |id: &str| StoredBackup { id: id.to_owned(), ..StoredBackup::default() };
+            let mut backups = ["1F", "1F_2D", "2F", "2F_3I"].map(stored).to_vec();
+            expiry.apply(&mut backups);
+            assert_eq!(backups, expected.split(' ').map(stored).collect::<Vec<_>>());
         }
     }
 
@@ -220,7 +266,7 @@ mod tests {
         };
         let backups = ["1", "2", "3", "4", "5"].map(stored);
         let failed = || BTreeSet::from(["2", "3", "4", "5"].map(str::to_owned));
-        let retention = BackupRetention { full: Some(1), differential: Some(1) };
+        let retention = BackupRetention { full: Some(1), differential: Some(1), days: None };
         assert_eq!(expiry(&backups[..4], failed, retention), None);
         assert_eq!(expiry(&backups, failed, retention), Some(Expiry::Backup("2F".to_owned())));
         let damaged = backups.map(|backup| StoredBackup { complete: backup.job == "1", ..backup });
@@ -248,7 +294,7 @@ mod tests {
                 ..StoredBackup::default()
             };
             let stored: Vec<StoredBackup> = backups.chars().map(stored).collect();
-            let retention = BackupRetention { full: Some(full), differential: Some(1) };
+            let retention = BackupRetention { full: Some(full), differential: Some(1), days: None };
             let expected = expected.map(|full| Expiry::Beyond { full, differential: 1 });
             let failed = || BTreeSet::from(["X".to_owned()]);
             assert_eq!(expiry(&stored, failed, retention), expected, "{backups}");

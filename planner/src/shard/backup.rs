@@ -33,7 +33,7 @@ pub struct Backups {
     /// Number of WAL files that the primary has yet to archive. None if there are none, or if it has made no progress with
     /// them for ten minutes.
     pub backlog: Option<u32>,
-    /// An error with the reason if no volume could be restored. None unless the memory has asked for it.
+    /// An error with the reason if no volume could be restored. None without a fresh survey.
     pub restorable: Option<Result<(), String>>,
 }
 
@@ -42,7 +42,7 @@ pub struct Backups {
 pub enum BackupTask {
     /// This pod takes a backup.
     Take(String),
-    /// It looks for or expires backups, or surveys the repository. No disruption waits for this.
+    /// It expires backups, or checks their mark. No disruption waits for this.
     Other,
 }
 
@@ -183,7 +183,7 @@ fn find(shard: &ShardState, request: &BackupRequest, pod: &str) -> Result<Backup
     if asked.is_none() && shard.living(pod).is_some() && request.taken_by(shard.time).is_some() {
         return Err(BackupWait::Silent { pod: pod.to_owned() });
     }
-    // All instances use the same repository.
+    // Any other pod answers that the attempt is over.
     let pod = asked.or(answering.first()).ok_or(BackupWait::NoPooler)?;
     Ok(BackupStep::Find { record: request.record.clone(), pod: (*pod).clone() })
 }

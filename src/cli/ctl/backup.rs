@@ -1,5 +1,6 @@
 //! `backup`: takes a backup of a database now.
 
+use std::io::{self, IsTerminal};
 use std::process::ExitCode;
 
 use clap::ValueEnum;
@@ -14,6 +15,7 @@ use super::session::{Session, failed};
 use super::target::Target;
 use super::{INTERRUPTED, follow, print_line};
 use crate::cli::Exit;
+use crate::status::progress::bar;
 
 /// Take a backup of a database now
 ///
@@ -30,6 +32,9 @@ pub struct Args {
     /// Name of the MultigresBackup. Default: the names of cluster and database, and the time
     #[arg(long)]
     name: Option<String>,
+    /// Start a new repository if the database has lost its own. An existing one is kept
+    #[arg(long)]
+    new_repository: bool,
     /// Do not wait until the backup has finished
     #[arg(long)]
     no_wait: bool,
@@ -66,6 +71,7 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
             cluster: args.target.cluster.clone(),
             database,
             type_: args.type_.into(),
+            new_repository: args.new_repository.then_some(true),
             ..MultigresBackupSpec::default()
         },
         status: None,
@@ -81,8 +87,18 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
         if status.has_ended() {
             return Some(status);
         }
-        let progress = message(&status);
+        let slowest = status
+            .shards
+            .iter()
+            .filter(|shard| shard.pooler.is_some())
+            .filter_map(|shard| shard.progress.as_ref());
+        let slowest = slowest.max_by_key(|progress| progress.seconds_left.unwrap_or(i64::MAX));
+        let progress = slowest.map_or_else(|| message(&status), bar);
         if progress != told {
+            // A terminal shows each bar in place of the one before.
+            if told.starts_with('[') && io::stderr().is_terminal() {
+                eprint!("\x1b[F\x1b[K");
+            }
             eprintln!("{progress}");
             told = progress;
         }

@@ -16,15 +16,20 @@ const PASSING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
 /// The message of the Job's newest pod that has one. None if there is none, or if the pods cannot be read.
 pub async fn read(cx: &Context, namespace: &str, job: &str) -> Option<String> {
+    pods(cx, namespace, job).await.iter().find_map(message_of)
+}
+
+/// The pods of a Job, the newest first. Empty if they cannot be read.
+pub async fn pods(cx: &Context, namespace: &str, job: &str) -> Vec<Pod> {
     let pods: Api<Pod> = Api::namespaced(cx.client.clone(), namespace);
     let selector = ListParams::default().labels(&format!("{JOB_NAME}={job}"));
     let found = pods.list(&selector).await;
     let unseen = |error: &kube::Error| {
         tracing::warn!(error = api_error::message(error), job, "its pods cannot be listed");
     };
-    let mut found = found.inspect_err(unseen).ok()?.items;
+    let mut found = found.inspect_err(unseen).map(|found| found.items).unwrap_or_default();
     found.sort_by_key(|pod| Reverse(pod.creation_timestamp().map(|created| created.0)));
-    found.iter().find_map(message_of)
+    found
 }
 
 /// The message of the container that ended last, or the reason why the pod does not start.

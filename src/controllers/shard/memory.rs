@@ -1,9 +1,10 @@
 //! The state of the controller of shards.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{DrillStatus, MultiShard};
+use multigres_crds::v1alpha1::{CopyProgress, DrillStatus, MultiShard};
 use multigres_planner::Moment;
 use multigres_planner::shard::ShardMemory;
 use tokio_util::task::TaskTracker;
@@ -49,6 +50,8 @@ pub(super) struct Remembered {
     pub drill: Option<DrillStatus>,
     /// Reason why the API server refuses the objects of a drill that is due.
     pub drill_refusal: Option<String>,
+    /// The last reading of the pods that copy a backup.
+    pub copies: Option<(Moment, BTreeMap<String, CopyProgress>)>,
     /// True once a successful restore was announced.
     pub is_restore_announced: bool,
 }

@@ -42,6 +42,19 @@ pub async fn apply(
     if backups::foreign_prefix(shard, cx).is_some() {
         wanted.hold_new_pods(|key| cx.objects.get(key));
     }
+    // A new instance could not catch up from the last backup, or would take over an empty repository.
+    if seen.state.roles.is_led() && (seen.state.backups.is_urgent || backups::is_moving(shard)) {
+        wanted
+            .hold_new_pods_of(|manifest| manifest.resource.kind == "StatefulSet", |key| cx.objects.get(key));
+    }
+    // After a move to a bucket, the volume has the older backups.
+    if shard.spec.backup.filesystem.is_none() {
+        wanted.kept.push(ObjectKey::new(
+            "PersistentVolumeClaim",
+            shard.namespace_str(),
+            &shard.spec.names().backup(),
+        ));
+    }
     // A reader without data would initialize a new shard, because it does not share the locks of the voters.
     if !cx.topology.is_absent() && !seen.state.roles.is_led() {
         let readers = shard.spec.pools.iter().filter(|pool| shard.spec.has_readers_in(pool));

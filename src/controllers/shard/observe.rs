@@ -8,7 +8,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_crds::{defaults, labels};
-use multigres_planner::shard::{Backups, Handovers, NewRoot, ShardState};
+use multigres_planner::shard::{Handovers, NewRoot, ShardState};
 
 use self::instances::Instances;
 pub use self::instances::pods;
@@ -35,10 +35,16 @@ pub struct Seen {
 pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> Seen {
     let password = superuser::review(shard, cx).await;
     // Read before the roles, which then show the result of a task that has just ended.
-    let (needs_backup, task) =
-        cx.shards.with(shard, |known| (known.planner.needs_backup(cx.clock.moment()), known.task.clone()));
-    let restorable = if needs_backup { Some(restorable(shard, cx).await) } else { None };
+    let task = cx.shards.with(shard, |known| known.task.clone());
     let roles = roles(shard, cx).await;
+    let handovers = handovers(shard, task == Some(Task::Handover));
+    let is_changing = handovers.request.is_some()
+        || shard.status.as_ref().is_some_and(|status| {
+            status.rollout.is_some() || status.observed_generation != shard.metadata.generation
+        });
+    if !handovers.is_under_way {
+        backups::check_archive(shard, cx, &roles, is_changing).await;
+    }
     let Instances { pools, pods, is_stale, rewritten } = Instances::of(shard, cx, manifests);
     let state = ShardState {
         now: cx.clock.moment(),
@@ -55,15 +61,15 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         pools,
         pods,
         is_stale,
-        roles,
         password: password.state(),
         growth: volumes::growing(shard, cx),
-        handovers: handovers(shard, task == Some(Task::Handover)),
+        handovers,
         rolls_pairs: shard.spec.pods.has(Feature::PairRollouts),
         has_readers: shard.spec.pods.has(Feature::Readers),
         rewinding: if let Some(Task::Repair(pod)) = task { Some(pod) } else { None },
         foreign: backups::stranger(shard, cx).map(|trouble| (trouble.reason, trouble.message)),
-        backups: Backups { restorable, ..backups::observe(shard, cx) },
+        backups: backups::observe(shard, cx, &roles),
+        roles,
     };
     Seen { state, password, rewritten }
 }
@@ -94,18 +100,6 @@ async fn roles(shard: &MultiShard, cx: &Context) -> Roles {
         topology::forget_credentials(cx, shard);
     }
     roles
-}
-
-/// Fails with the reason if no backup exists from which a volume could be restored.
-async fn restorable(shard: &MultiShard, cx: &Context) -> Result<(), String> {
-    let unlisted = |why: String| format!("the backups of its shard cannot be listed: {why}");
-    let global = topology::of_shard(shard, cx).await.map_err(|trouble| unlisted(trouble.message))?;
-    let backups =
-        cx.topology.backups(&global, &shard.spec).await.map_err(|error| unlisted(error.to_string()))?;
-    if backups.iter().any(|backup| backup.complete) {
-        return Ok(());
-    }
-    Err("no backup of its shard is complete".to_owned())
 }
 
 fn new_root(shard: &MultiShard, cx: &Context) -> NewRoot {

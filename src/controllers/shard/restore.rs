@@ -242,7 +242,7 @@ fn has_data(shard: &MultiShard, cx: &Context) -> bool {
 }
 
 /// The shard from whose backups a shard is restored.
-fn source_names<'a>(shard: &'a MultiShard, from: &'a RestoreFrom) -> names::Shard<'a> {
+pub fn source_names<'a>(shard: &'a MultiShard, from: &'a RestoreFrom) -> names::Shard<'a> {
     let (cluster, database) = from.source(&shard.spec.cluster, &shard.spec.database);
     let range = from.shard.as_deref().unwrap_or(&shard.spec.shard);
     names::Shard { cluster, database, table_group: &shard.spec.table_group, shard: range }
@@ -251,7 +251,7 @@ fn source_names<'a>(shard: &'a MultiShard, from: &'a RestoreFrom) -> names::Shar
 /// The location of the backups of an existing source. A shard that cannot serve has none: the prefix in its spec is that
 /// of another shard.
 fn repository_of(source: &MultiShard) -> Option<Repository> {
-    source.spec.can_serve().then(|| Repository::of(&source.spec))
+    source.spec.can_serve().then(|| Repository::with_backups(source))
 }
 
 /// The location of the source's backups: from `restoreFrom`, from the MultiShard of the source, or the volume that

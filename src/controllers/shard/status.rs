@@ -1,9 +1,10 @@
 //! Computes the status of a shard from its pass.
 
+mod copies;
 mod failed_check;
 mod stuck_pod;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::*;
@@ -29,6 +30,8 @@ pub struct Findings {
     /// True if the shard ever had data.
     initialized: Truth,
     backup: Option<BackupStatus>,
+    repository: Option<RestoreRepository>,
+    copies: BTreeMap<String, CopyProgress>,
     /// Roles for applications and for the PostgreSQL exporter that can log in.
     logins: Option<Vec<String>>,
     /// Version of the password Secret that pods are to be started with.
@@ -55,7 +58,9 @@ pub async fn report(
     // Without poolers, there is nothing to poll. But the root to which instances move has none yet, and no watch of
     // the shard reports its orchestrators.
     let is_moving = matches!(decision.rollout_wait, Some(Wait::Move(..)));
-    let polls = roles.has_poolers() || is_moving || restore.trouble.is_some();
+    let is_restoring = restore.trouble.as_ref().is_some_and(|trouble| !trouble.lasting);
+    let copies = copies::observe(shard, cx, is_restoring).await;
+    let polls = roles.has_poolers() || is_moving || restore.trouble.is_some() || copies.is_some();
     let troubles = [
         locked_out(&shard.spec, roles, &expected),
         failed_check(shard, cx, roles),
@@ -75,6 +80,7 @@ pub async fn report(
         || state.handovers.is_under_way
         || decision.switchover.is_some()
         || (is_changing && troubles.is_empty());
+    let repository = backups.as_ref().and_then(|backups| backups.repository.clone());
     let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
     let report = Report {
         troubles,
@@ -90,6 +96,8 @@ pub async fn report(
         roles: decision.proven_roles.unwrap_or(state.roles),
         initialized,
         backup,
+        repository,
+        copies: copies.unwrap_or_default(),
         logins: logins.roles,
         password_version: cx.shards.with(shard, |known| known.password.version.clone()),
         bucket_credentials: startup_secrets::bucket_credentials(shard, cx).await,
@@ -157,6 +165,8 @@ pub fn status(
         primary_cell: findings.roles.primary_cell().map(str::to_owned),
         pools: shard.spec.pools.iter().map(pool).collect(),
         backup: findings.backup.or(before.backup),
+        repository: findings.repository.or(before.repository),
+        copies: findings.copies,
         roles: findings.logins.unwrap_or(before.roles),
         password_version: findings.password_version.or(before.password_version),
         bucket_credentials: findings.bucket_credentials.or(before.bucket_credentials),

@@ -1,7 +1,10 @@
 //! Combines the backup statuses of a database's shards into one. A database can be restored to a point in time only
 //! if all of its shards can.
 
-use multigres_crds::v1alpha1::{BackupStatus, DrillResult};
+use multigres_crds::v1alpha1::{BackupStatus, DrillResult, RecoverableRange};
+
+/// Maximum number of full backups, and of ranges, in a status.
+pub const MAX_LISTED: usize = 100;
 
 /// The backup status of a database. None if a shard has no status yet.
 pub fn over_all<'a>(shards: impl IntoIterator<Item = Option<&'a BackupStatus>>) -> Option<BackupStatus> {
@@ -11,6 +14,8 @@ pub fn over_all<'a>(shards: impl IntoIterator<Item = Option<&'a BackupStatus>>) 
     let last_successful = shards.iter().map(|shard| &shard.last_successful).min()?;
     let recoverable =
         shards.iter().map(|shard| shard.earliest_recoverable.as_ref()).collect::<Option<Vec<_>>>();
+    let ranges =
+        shards.iter().map(|shard| shard.recoverable.clone()).reduce(|one, other| common(&one, &other))?;
     let drills = shards.iter().map(|shard| shard.last_drill.as_ref());
     Some(BackupStatus {
         last_successful: last_successful.clone(),
@@ -18,6 +23,7 @@ pub fn over_all<'a>(shards: impl IntoIterator<Item = Option<&'a BackupStatus>>) 
         count: shards.iter().map(|shard| shard.count).min()?,
         full: fewest.full.clone(),
         earliest_recoverable: recoverable.and_then(|times| times.into_iter().max().cloned()),
+        recoverable: ranges,
         next_scheduled: shards.iter().filter_map(|shard| shard.next_scheduled.clone()).min(),
         // A failed drill comes first, then a shard without any, then the oldest drill.
         last_drill: drills
@@ -27,6 +33,27 @@ pub fn over_all<'a>(shards: impl IntoIterator<Item = Option<&'a BackupStatus>>) 
             })?
             .cloned(),
     })
+}
+
+/// Sets the times to which a shard can be restored.
+pub fn set_ranges(status: &mut BackupStatus, ranges: Vec<RecoverableRange>) {
+    status.earliest_recoverable =
+        ranges.last().filter(|range| range.until.is_none()).map(|range| range.from.clone());
+    status.recoverable = newest(ranges);
+}
+
+fn newest(mut ranges: Vec<RecoverableRange>) -> Vec<RecoverableRange> {
+    ranges.split_off(ranges.len().saturating_sub(MAX_LISTED))
+}
+
+/// The times that both lists have.
+fn common(ones: &[RecoverableRange], others: &[RecoverableRange]) -> Vec<RecoverableRange> {
+    let both = |one: &RecoverableRange, other: &RecoverableRange| RecoverableRange {
+        from: one.from.clone().max(other.from.clone()),
+        until: one.until.iter().chain(&other.until).min().cloned(),
+    };
+    let ranges = ones.iter().flat_map(|one| others.iter().map(move |other| both(one, other)));
+    newest(ranges.filter(|range| range.until.as_ref().is_none_or(|until| range.from <= *until)).collect())
 }
 
 #[cfg(test)]
@@ -64,6 +91,27 @@ mod tests {
         assert_eq!(over_all([Some(&one), None]), None);
         assert_eq!(over_all([]), None);
     }
+
+    #[test]
+    fn a_gap_of_one_shard_is_that_of_the_database() {
+        let shard = |ranges: &[(u8, Option<u8>)]| {
+            let mut status = BackupStatus::default();
+            let range = |(from, until): &(u8, Option<u8>)| RecoverableRange {
+                from: time(*from),
+                until: until.map(time),
+            };
+            set_ranges(&mut status, ranges.iter().map(range).collect());
+            status
+        };
+        let one = shard(&[(1, Some(3)), (5, None)]);
+        for (other, expected) in [
+            (shard(&[(2, Some(6)), (8, None)]), shard(&[(2, Some(3)), (5, Some(6)), (8, None)])),
+            (shard(&[(4, Some(7))]), shard(&[(5, Some(7))])),
+        ] {
+            assert_eq!(over_all([Some(&one), Some(&other)]), Some(expected));
+        }
+    }
+
     #[test]
     fn a_failed_drill_of_one_shard_is_that_of_the_database() {
         let drill = |hour, result| DrillStatus { time: time(hour), result, seconds: 9, message: None };

@@ -1,13 +1,11 @@
 //! Computes the condition `BackedUp`, which reports problems with the backups, the WAL archive and the drills of a
 //! shard.
 
-use std::time::Duration;
-
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::schedule::Schedule;
-use multigres_crds::v1alpha1::{BackupStatus, DrillResult, DrillStatus};
+use multigres_crds::v1alpha1::{BackupStatus, DrillResult, DrillStatus, Truth};
 use multigres_planner::Reason;
-use multigres_planner::backup::{latest, limit};
+use multigres_planner::backup::latest;
 
 use crate::status::ConditionState;
 
@@ -31,10 +29,14 @@ pub struct Health<'a> {
     pub refused_drill: Option<&'a str>,
     /// Start of a drill that is still running although later ones were due.
     pub stuck_drill: Option<Timestamp>,
-    /// Estimated duration of the next full backup, if it is close to the time limit of Multigres.
-    pub full_takes: Option<Duration>,
-    /// The WAL segment that PostgreSQL fails to archive.
-    pub failed_segment: Option<&'a str>,
+    /// The message if PostgreSQL fails to archive its WAL.
+    pub archive_failure: Option<&'a str>,
+    /// The problem of the repository.
+    pub repository: Option<&'a (Reason, String)>,
+    /// True if the repository may have a problem that is not known yet.
+    pub is_in_doubt: bool,
+    /// True if the backup volume will soon be full.
+    pub fills_up: bool,
     /// The time now.
     pub now: Timestamp,
 }
@@ -43,29 +45,27 @@ impl Health<'_> {
     /// The condition. If there are several problems, it reports the most dangerous one.
     pub fn condition(&self) -> ConditionState {
         let trouble = self.archive().or_else(|| self.failed()).or_else(|| self.stale());
-        match trouble.or_else(|| self.drill()).or_else(|| self.unscheduled()) {
-            Some((reason, message)) => ConditionState::new(BACKED_UP, false, reason, message),
-            None => match self.full_takes {
-                Some(takes) => {
-                    ConditionState::new(BACKED_UP, true, Reason::BackupSlow, limit::warning(takes))
-                }
-                None => ConditionState::new(
-                    BACKED_UP,
-                    true,
-                    Reason::BackedUp,
-                    "Backups are taken, and WAL is archived.",
-                ),
-            },
+        if let Some((reason, message)) = trouble.or_else(|| self.drill()).or_else(|| self.unscheduled()) {
+            return ConditionState::new(BACKED_UP, false, reason, message);
         }
+        let (status, reason, message) = if self.is_in_doubt {
+            (Truth::Unknown, Reason::CheckingRepository, "The primary has not checked the repository yet.")
+        } else if self.fills_up {
+            let message = "The backup volume is nearly full, or will be within three days. Grow it, or lower the retention.";
+            (Truth::True, Reason::BackupVolumeFilling, message)
+        } else {
+            (Truth::True, Reason::BackedUp, "Backups are taken, and WAL is archived.")
+        };
+        ConditionState::new(BACKED_UP, status, reason, message)
     }
 
+    /// A failing archive comes before the other problems of the repository, unless it fails because there is none.
     fn archive(&self) -> Option<(Reason, String)> {
-        let segment = self.failed_segment?;
-        let message = format!(
-            "PostgreSQL cannot archive WAL segment {segment}, so WAL fills the data volume. See the log of the primary's \
-             PostgreSQL."
-        );
-        Some((Reason::ArchiveFailing, message))
+        let is_missing = self.repository.is_some_and(|(reason, _)| *reason == Reason::RepositoryMissing);
+        let failure = self.archive_failure.filter(|_| !is_missing);
+        failure
+            .map(|message| (Reason::ArchiveFailing, message.to_owned()))
+            .or_else(|| self.repository.cloned())
     }
 
     fn failed(&self) -> Option<(Reason, String)> {
@@ -114,7 +114,6 @@ impl Health<'_> {
 #[cfg(test)]
 mod tests {
     use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-    use multigres_crds::v1alpha1::Truth;
 
     use super::*;
 
@@ -131,7 +130,7 @@ mod tests {
             |result| DrillStatus { time: time("2026-11-30T05:00:00Z"), result, seconds: 9, message: None };
         let before = Some(time("2026-11-29T02:05:00Z"));
         let after = Some(time("2026-11-30T03:00:00Z"));
-        for (backups, schedules, failed_segment, now, expected) in [
+        for (backups, schedules, archive_failure, now, expected) in [
             (good.clone(), &daily[..], None, "2026-11-30T12:00:00Z", "BackedUp"),
             (
                 good.clone(),
@@ -182,17 +181,24 @@ mod tests {
                 last_drill: backups.last_drill.as_ref(),
                 refused_drill: None,
                 stuck_drill: None,
-                full_takes: None,
-                failed_segment,
+                repository: None,
+                is_in_doubt: false,
+                fills_up: false,
+                archive_failure,
                 now,
             };
             let condition = health.condition();
             assert_eq!(condition.reason.as_str(), expected, "{backups:?} at {now}");
             assert_eq!(condition.status == Truth::True, expected == "BackedUp");
-            // A slow backup does not make the condition false.
-            let slow = Health { full_takes: Some(Duration::from_mins(25)), ..health }.condition();
-            let reason = if expected == "BackedUp" { "BackupSlow" } else { expected };
-            assert_eq!((slow.status, slow.reason.as_str()), (condition.status, reason));
+            // A volume that fills up does not make the condition false.
+            let filling = Health { fills_up: true, ..health }.condition();
+            let reason = if expected == "BackedUp" { "BackupVolumeFilling" } else { expected };
+            assert_eq!((filling.status, filling.reason.as_str()), (condition.status, reason));
+            assert_ne!(Health { is_in_doubt: true, ..health }.condition().status, Truth::True);
+            let with =
+                |reason| Health { repository: Some(&(reason, String::new())), ..health }.condition().reason;
+            assert_eq!(with(Reason::RepositoryMissing), Reason::RepositoryMissing);
+            assert_eq!(with(Reason::ArchiveGap) == Reason::ArchiveGap, expected != "ArchiveFailing");
             // Incremental backups alone do not shorten the archive.
             let endless = Health { bounds_archive: false, ..health }.condition().reason.as_str();
             assert_eq!(endless, if expected == "BackedUp" { "NoSchedule" } else { expected });
@@ -229,8 +235,10 @@ mod tests {
                 last_drill: None,
                 refused_drill: None,
                 stuck_drill: None,
-                full_takes: None,
-                failed_segment: None,
+                repository: None,
+                is_in_doubt: false,
+                fills_up: false,
+                archive_failure: None,
                 now: time(now).0,
             };
             assert_eq!(health.condition().reason.as_str(), expected, "{last:?} {asked:?} {now}");

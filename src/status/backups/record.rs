@@ -177,7 +177,7 @@ mod tests {
     fn a_shard_that_cannot_be_backed_up_does_not_stop_the_schedule_of_the_others() {
         let (mut record, [first, second]) = (record(), shards());
         let now = at("2026-12-01T02:00:00Z");
-        let done = part::completed(&begun(&first), &StoredBackup::default(), true, now.0);
+        let done = part::completed(&begun(&first), &StoredBackup { ended: now.0, ..StoredBackup::default() });
         assert!(serves_next_run(&record));
         for (parts, serves) in [(vec![begun(&first)], true), (vec![done.clone()], false)] {
             record.status = Some(status(&record, parts, &shards(), None, &now));
@@ -197,7 +197,7 @@ mod tests {
         let now = at("2026-11-30T02:10:00Z");
         let of = |parts: Vec<ShardBackup>| status(&record, parts, &shards(), None, &now);
         let done = |shard: &ShardId, time: &str| {
-            part::completed(&begun(shard), &StoredBackup::default(), true, at(time).0)
+            part::completed(&begun(shard), &StoredBackup { ended: at(time).0, ..StoredBackup::default() })
         };
         let failed = |shard: &ShardId| part::failed(&begun(shard), "no space".to_owned(), now.0);
         assert_eq!(truths(&of(vec![])), [("Reconciling", "Reconciling")]);

@@ -125,14 +125,18 @@ pub(super) fn cluster_conditions(
 fn backed_up(children: &[ChildState<'_>]) -> Option<ConditionState> {
     let of = |status| child_with(children, BACKED_UP, status);
     let lacks = of("False").map(|(reason, message)| ConditionState::new(BACKED_UP, false, reason, message));
-    let slow = || {
-        let (reason, message) =
-            children_with(children, BACKED_UP, "True").find(|(reason, _)| *reason == Reason::BackupSlow)?;
+    let filling = || {
+        let (reason, message) = children_with(children, BACKED_UP, "True")
+            .find(|(reason, _)| *reason == Reason::BackupVolumeFilling)?;
         Some(ConditionState::new(BACKED_UP, true, reason, message))
     };
     let message = "Backups of all databases are taken, and their WAL is archived.";
     lacks
-        .or_else(slow)
+        .or_else(|| {
+            of("Unknown")
+                .map(|(reason, message)| ConditionState::new(BACKED_UP, Truth::Unknown, reason, message))
+        })
+        .or_else(filling)
         .or_else(|| of("True").map(|(reason, _)| ConditionState::new(BACKED_UP, true, reason, message)))
 }
 

@@ -34,7 +34,7 @@ kubectl describe multigrescluster NAME                     # conditions, childre
 | `ImmutableField`, `ImageRewritten` | an object differs from the spec, and the operator cannot change it |
 | `CertificateExpiring` | the certificate of a gateway ends within 14 days, or within the last third of a shorter life |
 | `TurndownBlocked` (of a cluster) | something was removed from the spec, and `deletionProtection` keeps it |
-| `BackedUp` | backups are taken as scheduled, and WAL is archived now ([if not](backups.md#when-backedup-is-false)); the archive may still have [gaps](backups.md#limits) |
+| `BackedUp` | backups are taken as scheduled, and the WAL archive leads from the newest one to the present ([if not](backups.md#when-backedup-is-false)) |
 | `Restored` (of a MultiShard) | the data was restored from a backup |
 | `Complete`, `Failed` (of a MultigresBackup) | the backup is complete, or it failed and is not repeated |
 

@@ -219,7 +219,7 @@ async fn forged_records_reach_nothing_of_another_cluster() -> anyhow::Result<()>
         victim.put(&key, forged(hostname)).await;
         let roles = Client.roles(&access, &shard).await;
         assert!(!roles.has_poolers(), "{hostname}: {roles:?}");
-        assert!(Client.find_backup(&access, &id, "job").await.is_err());
+        assert!(Client.archiver(&access, &id).await.is_err());
         assert_eq!(Client.registered_databases(&access).await?, BTreeSet::new());
         Client.forget_databases(&access, &[shard.database.clone()].into()).await?;
         assert_eq!(victim.value(&key).await, forged(hostname));

@@ -25,18 +25,26 @@ fn size_for<'a>(spec: Json<'a>, database: Json<'a>) -> Option<Nanos> {
     if setting("s3").is_some() || setting("filesystem").is_some() {
         return None;
     }
-    let retention: BackupRetention = setting("retention").and_then(|value| value.read().ok()).unwrap_or_default();
+    let retention: BackupRetention =
+        setting("retention").and_then(|value| value.read().ok()).unwrap_or_default();
     // Schedules matter only with `days`.
     let schedules = retention.days.map(|_| {
-        setting("schedules").and_then(|value| value.read().ok()).unwrap_or_else(default_values::backup_schedules)
+        setting("schedules")
+            .and_then(|value| value.read().ok())
+            .unwrap_or_else(default_values::backup_schedules)
     });
-    Some(suitable_size(largest_volume(database)?, kept_full_backups(&schedules.unwrap_or_default(), retention)))
+    Some(suitable_size(
+        largest_volume(database)?,
+        kept_full_backups(&schedules.unwrap_or_default(), retention),
+    ))
 }
 
 /// The largest data volume of a database, in either form.
 fn largest_volume(database: Json<'_>) -> Option<Nanos> {
-    let short = list(database.field("pools")).flat_map(|entry| [entry.field("primary"), entry.field("replica")]);
-    let full = list(database.field("tableGroups")).flat_map(|group| list(group.at(&["shardTemplate", "pools"])));
+    let short =
+        list(database.field("pools")).flat_map(|entry| [entry.field("primary"), entry.field("replica")]);
+    let full =
+        list(database.field("tableGroups")).flat_map(|group| list(group.at(&["shardTemplate", "pools"])));
     let storage = ["dataVolumeClaimTemplate", "resources", "requests", "storage"];
     short.flatten().chain(full).filter_map(|pool| pool.at(&storage)?.read::<Quantity>().ok()?.value()).max()
 }

@@ -6,11 +6,12 @@ use std::collections::{BTreeSet, HashMap};
 use multigres_crds::defaults;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{
-    CellEtcd, Origin, PoolSource, TableGroupSource, cell_etcds, configured_backup_location, default_backup_volume, default_database, section_is_managed,
-    table_groups,
+    CellEtcd, Origin, PoolSource, TableGroupSource, cell_etcds, configured_backup_location,
+    default_backup_volume, default_database, section_is_managed, table_groups,
 };
 use multigres_crds::v1alpha1::{
-    CellTemplate, DatabaseTemplate, MultigresCluster, MultigresClusterSpec, Pool, ShortPool, TableGroup, DatabaseTemplateSpec, VolumeClaimTemplate,
+    CellTemplate, DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster, MultigresClusterSpec, Pool,
+    ShortPool, TableGroup, VolumeClaimTemplate,
 };
 
 use crate::document::path::{FieldPath, Path, PathSet};
@@ -92,7 +93,10 @@ impl<'a> View<'a> {
     }
 
     /// The backup volume of each shard of a database. None if it uses a bucket.
-    pub(crate) fn backup_volume<'v>(&'v self, database: &'v DatabaseTemplateSpec) -> Option<&'v VolumeClaimTemplate> {
+    pub(crate) fn backup_volume<'v>(
+        &'v self,
+        database: &'v DatabaseTemplateSpec,
+    ) -> Option<&'v VolumeClaimTemplate> {
         match configured_backup_location(self.spec(), database) {
             Some(location) => Some(&location.filesystem.as_ref()?.volume_claim_template),
             None => Some(self.default_backup_volume()),

@@ -61,7 +61,8 @@ fn backup_volumes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         return;
     }
     if view.databases.iter().any(|database| has_default(view, database))
-        && let Some(Quantity(size)) = storage(view.default_backup_volume()).filter(|size| size.value().is_some())
+        && let Some(Quantity(size)) =
+            storage(view.default_backup_volume()).filter(|size| size.value().is_some())
     {
         report.warn(format!(
             "no spec.backup: each shard needs a {size} ReadWriteMany volume of the default StorageClass"
@@ -93,7 +94,8 @@ fn shortage(view: &View<'_>, database: &Database<'_>) -> Option<(Nanos, String)>
     let kept = kept_full_backups(schedules(view, database), retention(view, database));
     let suitable = suitable_size(data, kept);
     (1..suitable.0 / TOLERANCE).contains(&size.value()?.0).then(|| {
-        let field = if has_default(view, database) { "databases.backupVolumeSize" } else { "the backup volume" };
+        let field =
+            if has_default(view, database) { "databases.backupVolumeSize" } else { "the backup volume" };
         let backups = count(kept, "full backup");
         (suitable, format!("{} is too small for {backups}; set {field} to {}", size.0, gibibytes(suitable)))
     })
@@ -115,18 +117,23 @@ mod tests {
     }
 
     fn explicit(size: &str, full: i32) -> Vec<Edit> {
-        let backup = json!({"filesystem": {"volumeClaimTemplate": volume(size)}, "retention": {"full": full}});
+        let backup =
+            json!({"filesystem": {"volumeClaimTemplate": volume(size)}, "retention": {"full": full}});
         vec![edit("/spec", "/backup", backup)]
     }
 
     #[test]
     fn default_and_small_backup_volumes_cause_a_warning() {
         let needs = |size: &str| {
-            format!("no spec.backup: each shard needs a {size} ReadWriteMany volume of the default StorageClass")
+            format!(
+                "no spec.backup: each shard needs a {size} ReadWriteMany volume of the default StorageClass"
+            )
         };
         let large = edit(SHORT, "/spec/pools/0/primary/dataVolumeClaimTemplate", volume("300Gi"));
-        let for_data = "\"short\": 10Gi is too small for 7 full backups; set databases.backupVolumeSize to 800Gi";
-        let for_retention = "\"short\" and 1 more: 9Gi is too small for 14 full backups; set the backup volume to 50Gi";
+        let for_data =
+            "\"short\": 10Gi is too small for 7 full backups; set databases.backupVolumeSize to 800Gi";
+        let for_retention =
+            "\"short\" and 1 more: 9Gi is too small for 14 full backups; set the backup volume to 50Gi";
         create(
             "W11",
             &[

@@ -96,15 +96,24 @@ fn backups_stay(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(before) = old.spec
         && old.knows(&BACKUP)
     {
-        let can_move = before.pods.has(Feature::MovableRepository) && new.pods.has(Feature::MovableRepository);
-        if let Some(target) = check_move(FieldPath::from(&BACKUP), &new.backup, &before.backup, can_move, report) {
+        let can_move =
+            before.pods.has(Feature::MovableRepository) && new.pods.has(Feature::MovableRepository);
+        if let Some(target) =
+            check_move(FieldPath::from(&BACKUP), &new.backup, &before.backup, can_move, report)
+        {
             tell_steps(&quote(&new.database), &target, report);
         }
     }
 }
 
 /// Refuses another location unless backups can move. Returns the new one if they do.
-fn check_move(path: FieldPath, new: &Backup, old: &Backup, can_move: bool, report: &mut Reporter<'_>) -> Option<String> {
+fn check_move(
+    path: FieldPath,
+    new: &Backup,
+    old: &Backup,
+    can_move: bool,
+    report: &mut Reporter<'_>,
+) -> Option<String> {
     let (new, old) = (ComparedLocation::of(new), ComparedLocation::of(old));
     if new == old {
         return None;
@@ -238,8 +247,8 @@ mod tests {
     use super::MOVE_STEPS;
     use crate::engine::testing::{create, found_in_child, update};
     use crate::knowledge::lookup::Offline;
-    use crate::testing::reviews::children;
     use crate::report::Report;
+    use crate::testing::reviews::children;
     use crate::testing::{Edit, SHORT, edit, edited, small, volume};
 
     fn s3(field: &str, value: Value) -> Value {
@@ -403,7 +412,8 @@ mod tests {
             (revision(5), [revision(6), bucket("a")].concat(), None),
             (revision(6), [revision(5), bucket("a")].concat(), None),
         ] {
-            let told = target.map(|to| format!("backups of \"short\" move to {to}, which must have none of them yet"));
+            let told = target
+                .map(|to| format!("backups of \"short\" move to {to}, which must have none of them yet"));
             let expected = |refusal: &'static str| match &told {
                 Some(told) => vec![told.as_str(), MOVE_STEPS[0], MOVE_STEPS[1]],
                 None => vec![refusal],

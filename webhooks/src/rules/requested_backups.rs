@@ -218,7 +218,8 @@ fn holds_the_last(backup: &MultigresBackup, lookup: &dyn Lookup) -> bool {
     let ended = backup.status.as_ref().and_then(|status| status.completion_time.as_ref());
     let oldest = said.and_then(|backups| backups.full.last());
     // The status rounds the end of a backup up to the next second.
-    let is_gone = ended.zip(oldest).is_some_and(|(ended, oldest)| ended.0.as_second() + 1 < oldest.0.as_second());
+    let is_gone =
+        ended.zip(oldest).is_some_and(|(ended, oldest)| ended.0.as_second() + 1 < oldest.0.as_second());
     stays && !is_gone && said.map_or_else(others, |backups| backups.full.len()) <= 1
 }
 

@@ -82,7 +82,10 @@ fn each_restore(cx: &ClusterContext<'_>, mut f: impl FnMut(&Path<'_>, &Restore<'
         let DatabaseTemplate { name, spec } = database.template;
         let Some(from) = spec.restore_from.as_deref() else { return };
         let path = path.field("spec.restoreFrom");
-        if cx.old.as_ref().is_some_and(|old| has_data(old, name)) || !cx.new.knows(&path) || shards::all_have_volumes(cx, database) {
+        if cx.old.as_ref().is_some_and(|old| has_data(old, name))
+            || !cx.new.knows(&path)
+            || shards::all_have_volumes(cx, database)
+        {
             return;
         }
         let source = from.source(own, name);
@@ -196,7 +199,9 @@ fn source_is_there(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let target = restore.from.target.clone().unwrap_or_default();
         if let Some(end) = last_moment(restore).filter(|_| target == RestoreTarget::default()) {
             let name = quote(&restore.database.template.name);
-            report.warn(format!("{name}: its source can be restored only up to {end}; set restoreFrom.target.time"));
+            report.warn(format!(
+                "{name}: its source can be restored only up to {end}; set restoreFrom.target.time"
+            ));
         }
         for Unreachable { field, value, message } in unreachable(cx, restore, &target) {
             report.error(&path.field(field), Reason::Invalid, value, message);

@@ -123,7 +123,9 @@ fn fewer_are_kept(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let Some(status) = &old.cluster.status else { return };
     cx.new.each_kept_database(old, |_, database, before| {
         let name = &database.template.name;
-        let Some(backups) = status.databases.get(name).and_then(|status| status.backup.as_ref()) else { return };
+        let Some(backups) = status.databases.get(name).and_then(|status| status.backup.as_ref()) else {
+            return;
+        };
         let now = match (cx.lookup.now(), backups.full.first()) {
             (Known::Yes(now), _) | (Known::NotYet, Some(&Time(now))) => now,
             (Known::NotYet, None) => return,
@@ -240,7 +242,8 @@ fn ignored_retention(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
 
 /// True if more backups must be kept than Multigres keeps by itself.
 fn exceeds_multigres(schedules: &[BackupSchedule], retention: BackupRetention) -> bool {
-    kept_full_backups(schedules, retention) > i64::from(FULL_BACKUPS) || retention.differential() > DIFFERENTIAL_BACKUPS
+    kept_full_backups(schedules, retention) > i64::from(FULL_BACKUPS)
+        || retention.differential() > DIFFERENTIAL_BACKUPS
 }
 
 fn ignored_retention_warning(databases: &str) -> String {

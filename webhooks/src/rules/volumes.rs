@@ -11,8 +11,8 @@ use multigres_crds::kind::ChildKind;
 use multigres_crds::labels::{self, Component, Labels};
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{
-    Origin, PoolSource, TableGroupSource, default_backup, default_values,
-    section_is_managed, topology_is_managed,
+    Origin, PoolSource, TableGroupSource, default_backup, default_values, section_is_managed,
+    topology_is_managed,
 };
 use multigres_crds::v1alpha1::{AccessMode, Backup, ShortPool, StringMap, VolumeClaimTemplate};
 

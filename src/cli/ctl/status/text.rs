@@ -8,6 +8,7 @@ use multigres_webhooks::rules::text::count;
 
 use super::tree::{Database, Part, PodState, Role, ShardState, Tree, second};
 use crate::cli::ctl::pods::rollout_progress;
+use crate::status::progress::bar;
 
 const GOOD: Style = AnsiColor::Green.on_default();
 const BAD: Style = AnsiColor::Red.on_default();
@@ -131,6 +132,9 @@ fn backups(backup: &BackupStatus) -> String {
     ];
     let told = times.into_iter().filter_map(|(what, time)| Some((what, time.as_ref()?)));
     parts.extend(told.map(|(what, time)| format!("{what} {}", second(time.0))));
+    parts.extend(backup.recoverable.iter().filter_map(|range| {
+        Some(format!("restorable from {} to {}", second(range.from.0), second(range.until.as_ref()?.0)))
+    }));
     parts.extend(backup.last_drill.as_ref().map(|DrillStatus { time, result, .. }| {
         format!("drill {} {}", result.as_str().to_lowercase(), second(time.0))
     }));
@@ -143,7 +147,11 @@ fn shard(shard: &ShardState) -> Vec<Row> {
     let instances = shard.instances.iter().map(|pod| pod_row(2, pod));
     let gateways = shard.gateways.iter().map(|pod| row_as(2, pod, "gateway"));
     let orchestrators = shard.orchestrators.iter().map(|pod| row_as(2, pod, "orchestrator"));
-    let pods = instances.chain(gateways).chain(orchestrators);
+    let copies = shard
+        .copies
+        .iter()
+        .map(|(pod, progress)| Row::new(2, format!("copy to {pod}"), Truth::Unknown, bar(progress)));
+    let pods = instances.chain(copies).chain(gateways).chain(orchestrators);
     std::iter::once(Row::new(1, title, shard.serving_writes, state)).chain(pods).collect()
 }
 

@@ -1,6 +1,6 @@
 //! The state of a cluster as a tree. Pure.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::{Container, Event, Pod};
 use k8s_openapi::jiff::Timestamp;
@@ -79,6 +79,9 @@ pub struct ShardState {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<ShardAddress>,
     pub instances: Vec<PodState>,
+    /// The pods that copy a backup.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub copies: BTreeMap<String, CopyProgress>,
     /// The gateways and orchestrators that serve only this shard.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub gateways: Vec<PodState>,
@@ -199,6 +202,7 @@ fn shard(objects: &Objects, shard: &MultiShard) -> ShardState {
         serving_writes: shard.status.as_ref().map(|status| status.serving_writes).unwrap_or_default(),
         address: shard.spec.address(),
         instances: found,
+        copies: shard.status.as_ref().map(|status| status.copies.clone()).unwrap_or_default(),
         gateways: pods_of(objects, Component::UnitGateway, &place),
         orchestrators: pods_of(objects, Component::UnitOrch, &place),
     }

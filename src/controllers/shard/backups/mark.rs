@@ -3,16 +3,15 @@
 use std::time::Duration;
 
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{MultiShard, condition};
+use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::{Moment, Reason};
 
-use super::task_context;
 use super::tasks::TaskContext;
+use super::{recorded, task_context};
 use crate::controllers::child::roots;
 use crate::controllers::context::Context;
 use crate::events::EventReason;
 use crate::status::Trouble;
-use crate::status::backups::BACKED_UP;
 use crate::topology::{Error, Roles};
 
 /// Longest time between a check and a backup or an expiry, and between checks that do not confirm the owner.
@@ -68,10 +67,7 @@ pub fn foreign_prefix(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
     let message = match cx.shards.backups.known(shard.uid_str(), |known| known.mark.state.clone()) {
         State::Own => return None,
         State::Foreign(message) => message,
-        State::Unknown => {
-            let said = condition(&shard.status.as_ref()?.conditions, BACKED_UP)?;
-            (said.reason == Reason::ForeignBackups.as_str()).then(|| said.message.clone())?
-        }
+        State::Unknown => recorded(shard).filter(|said| said.reason == Reason::ForeignBackups)?.message,
     };
     Some(Trouble::lasting(Reason::ForeignBackups, message))
 }

@@ -1,6 +1,5 @@
 //! State of backups: running tasks, and the last observation of repositories and archives.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,22 +9,20 @@ use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus};
 use multigres_planner::Moment;
-use multigres_planner::backup::limit::FullBackup;
 use multigres_planner::shard::{Activity, BackupTask, BackupWait, ROLLOUT_TIMEOUT};
 use tokio_util::sync::CancellationToken;
 
+use super::archive::Archive;
 use super::mark::Mark;
+use super::repository::Repository;
 use crate::controllers::runtime::stores::Waker;
 use crate::memory::{Gathered, Memories, PerObject};
 use crate::metrics::ShardGauges;
 use crate::observe::{Change, ObjectKey};
-use crate::topology::StoredBackup;
 
-/// Interval at which the WAL archive is checked.
-const ARCHIVE_INTERVAL: Duration = Duration::from_mins(1);
-/// Interval at which backups are listed, which blocks the pooler.
-const LIST_INTERVAL: Duration = Duration::from_mins(5);
-/// Number of times that a backup is taken again after its pgBackRest was terminated.
+/// Time after which a failed expiry is repeated.
+const EXPIRY_INTERVAL: Duration = Duration::from_mins(5);
+/// Number of times that a backup is taken again after a failure that may pass.
 const REPEATS: usize = 2;
 
 /// State of the backups of each shard, and the unfinished MultigresBackups.
@@ -39,28 +36,20 @@ pub struct Backups {
 /// State of the backups of a shard.
 #[derive(Default)]
 pub struct KnownBackups {
-    /// The task that a pooler executes for this process.
+    /// The task that an instance executes for this process.
     task: Option<RunningTask>,
     /// Reason why a requested backup does not start.
     wait: Option<BackupWait>,
-    /// The backups in the repository.
-    pub listed: Option<Vec<StoredBackup>>,
-    /// Time of the last attempt to list the backups. None if they have changed since.
-    pub list_tried: Option<Moment>,
+    /// The surveys of the repository.
+    pub repository: Repository,
     /// Time at which expiring backups last failed.
     pub expiry_failed: Option<Moment>,
     /// Time since which changes to the pods have been waiting.
     held_up: Option<Moment>,
-    /// Times at which backups ended, by id.
-    pub ends: BTreeMap<String, Timestamp>,
-    /// The last full backup that this process, or an earlier one, waited for.
-    pub last_full: Option<FullBackup>,
     /// Time of the last failure.
     pub failed: Option<Timestamp>,
-    /// The last job whose pgBackRest was terminated, and how often this happened.
-    told_to_end: Option<(String, usize)>,
-    /// Pods whose poolers did not know their primary, and when they reported this.
-    pub unaware: BTreeMap<String, Moment>,
+    /// The last job that was repeated, and how often this happened.
+    repeated: Option<(String, usize)>,
     /// True once the existing MultigresBackups have been read.
     pub is_begun: bool,
     /// State of the WAL archive.
@@ -69,26 +58,17 @@ pub struct KnownBackups {
     pub mark: Mark,
 }
 
-/// The work that is due on a repository.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct DueWork {
-    /// True if the backups must be listed.
-    pub lists: bool,
-    /// The known backups, if surplus ones may be expired now.
-    pub expires: Option<Vec<StoredBackup>>,
-}
-
 impl KnownBackups {
-    /// The task that a pooler executes for this process.
+    /// The task that an instance executes for this process.
     pub fn task(&self) -> Option<BackupTask> {
         let task = self.task.as_ref()?;
         let source = task.pods.first().filter(|_| task.is_backup);
         Some(source.map_or(BackupTask::Other, |pod| BackupTask::Take(pod.name.to_string())))
     }
 
-    /// Returns the work that is due now. A rollout comes first, but only for a limited time: it may wait for an
+    /// True if backups may be expired now. A rollout comes first, but only for a limited time: it may wait for an
     /// instance that is lost for good, and the archive would grow until its volume is full.
-    pub fn due_work(&mut self, activity: Activity, now: Moment) -> DueWork {
+    pub fn may_expire(&mut self, activity: Activity, now: Moment) -> bool {
         let is_quiet = match activity {
             Activity::Idle => {
                 self.held_up = None;
@@ -97,39 +77,18 @@ impl KnownBackups {
             Activity::Waits => now.since(*self.held_up.get_or_insert(now)) > ROLLOUT_TIMEOUT,
             Activity::Steps => false,
         };
-        let interval = if self.listed.is_some() { LIST_INTERVAL } else { ARCHIVE_INTERVAL };
-        let lists = is_quiet && now.is_due(self.list_tried, interval);
-        let may_expire = is_quiet && !lists && now.is_due(self.expiry_failed, LIST_INTERVAL);
-        let expires = self.listed.as_ref().filter(|_| may_expire);
-        DueWork { lists, expires: expires.cloned() }
+        is_quiet && now.is_due(self.expiry_failed, EXPIRY_INTERVAL)
     }
 
-    /// Moves times from a clock that was ahead to `now`, because they would hide later results.
-    pub fn correct_clock(&mut self, now: Timestamp) {
-        self.ends.values_mut().for_each(|ended| *ended = (*ended).min(now));
-        self.failed = self.failed.map(|failed| failed.min(now));
-    }
-
-    /// True if a job may be tried again after its pgBackRest was terminated. Each call counts as one termination.
+    /// True if a job may be tried again after a failure that may pass. Each call counts as one.
     pub fn may_repeat(&mut self, job: &str) -> bool {
-        let before = self.told_to_end.as_ref().filter(|(last, _)| last == job).map_or(0, |(_, ends)| *ends);
-        self.told_to_end = Some((job.to_owned(), before + 1));
+        let before = self.repeated.as_ref().filter(|(last, _)| last == job).map_or(0, |(_, ends)| *ends);
+        self.repeated = Some((job.to_owned(), before + 1));
         before < REPEATS
     }
 }
 
-/// State of a shard's WAL archive.
-#[derive(Clone, Debug, Default)]
-pub struct Archive {
-    /// Time of the last attempt to check it.
-    tried: Option<Moment>,
-    /// Time of the last check that succeeded.
-    pub seen: Option<Moment>,
-    /// The segment that cannot be archived, and the time since which archiving has failed.
-    pub failed: Option<(String, Moment)>,
-}
-
-/// A task that a pooler executes.
+/// A task that an instance executes.
 #[derive(Clone)]
 struct RunningTask {
     /// True if the task takes a backup. No pod of the shard may be disrupted in the meantime.
@@ -139,8 +98,8 @@ struct RunningTask {
     stop: CancellationToken,
 }
 
-/// Handle of a pooler's task. Dropping it ends the task, also after a panic.
-pub struct PoolerTask {
+/// Handle of a task. Dropping it ends the task, also after a panic.
+pub struct TaskHandle {
     backups: Arc<Backups>,
     shard: ObjectRef<MultiShard>,
     uid: String,
@@ -148,42 +107,10 @@ pub struct PoolerTask {
     pub stop: CancellationToken,
 }
 
-impl Drop for PoolerTask {
+impl Drop for TaskHandle {
     fn drop(&mut self) {
         self.backups.shards.update(&self.uid, |known| known.task = None);
         self.backups.waker.wake(self.shard.clone());
-    }
-}
-
-impl Archive {
-    /// True if the caller must check the archive now. A check that fails is not repeated at once.
-    pub fn begin_check(&mut self, now: Moment) -> bool {
-        let begins = now.is_due(self.tried, ARCHIVE_INTERVAL);
-        if begins {
-            self.tried = Some(now);
-        }
-        begins
-    }
-
-    /// Records the result of a check: the segment that cannot be archived, if any.
-    pub fn record_check(&mut self, failed: Option<String>, now: Moment) {
-        self.seen = Some(now);
-        let since = self.failed.as_ref().map_or(now, |(_, since)| *since);
-        self.failed = failed.map(|segment| (segment, since));
-    }
-
-    /// The segment that cannot be archived, if this has lasted longer than the given time. PostgreSQL retries every
-    /// minute.
-    pub fn failing(&self, longer_than: Duration, now: Moment) -> Option<&str> {
-        self.failed
-            .as_ref()
-            .filter(|(_, since)| now.since(*since) >= longer_than)
-            .map(|(segment, _)| segment.as_str())
-    }
-
-    /// True until the archive was checked for long enough to know if WAL is archived.
-    pub fn is_unknown(&self, longer_than: Duration, now: Moment) -> bool {
-        self.seen.is_none() || (self.failed.is_some() && self.failing(longer_than, now).is_none())
     }
 }
 
@@ -240,7 +167,7 @@ impl Backups {
     }
 
     /// Starts a task, unless the shard already has one. The task is cancelled when one of the pods terminates.
-    pub fn begin(self: &Arc<Self>, shard: &MultiShard, pods: &[&str], is_backup: bool) -> Option<PoolerTask> {
+    pub fn begin(self: &Arc<Self>, shard: &MultiShard, pods: &[&str], is_backup: bool) -> Option<TaskHandle> {
         let (uid, namespace) = (shard.uid().unwrap_or_default(), shard.namespace_str());
         let stop = CancellationToken::new();
         let pods = pods.iter().map(|pod| ObjectKey::new("Pod", namespace, pod)).collect();
@@ -250,11 +177,10 @@ impl Backups {
             known.task.get_or_insert(running);
             is_free
         });
-        begun.then(|| PoolerTask { backups: self.clone(), shard: ObjectRef::from_obj(shard), uid, stop })
+        begun.then(|| TaskHandle { backups: self.clone(), shard: ObjectRef::from_obj(shard), uid, stop })
     }
 
-    /// Cancels the tasks that need a pod which has started to terminate. A pooler that takes a backup can neither
-    /// stop nor be promoted.
+    /// Cancels the tasks that need a pod which has started to terminate.
     pub fn on_change(&self, change: &Change) {
         if change.key.kind != "Pod" || !change.ends() {
             return;
@@ -275,11 +201,8 @@ mod tests {
 
     #[test]
     fn backups_expire_even_if_a_rollout_is_stuck() {
-        let mut known = KnownBackups { listed: Some(Vec::new()), ..KnownBackups::default() };
-        let mut tidies = |activity, at| {
-            known.list_tried = Some(minute(at));
-            known.due_work(activity, minute(at)).expires.is_some()
-        };
+        let mut known = KnownBackups::default();
+        let mut tidies = |activity, at| known.may_expire(activity, minute(at));
         assert!(tidies(Activity::Idle, 0));
         assert!(!tidies(Activity::Waits, 0) && !tidies(Activity::Steps, 0) && !tidies(Activity::Waits, 30));
         assert!(tidies(Activity::Waits, 31) && !tidies(Activity::Steps, 31));
@@ -289,18 +212,8 @@ mod tests {
 
     #[test]
     fn a_failed_expiry_is_retried_after_an_interval() {
-        let mut known = KnownBackups { listed: Some(Vec::new()), ..KnownBackups::default() };
-        (known.list_tried, known.expiry_failed) = (Some(minute(4)), Some(minute(0)));
-        assert_eq!(known.due_work(Activity::Idle, minute(4)).expires, None);
-        assert_eq!(known.due_work(Activity::Idle, minute(5)).expires, Some(Vec::new()));
-    }
-
-    #[test]
-    fn a_failed_check_of_the_archive_is_retried_after_an_interval() {
-        let mut archive = Archive::default();
-        assert!(archive.begin_check(minute(0)));
-        assert!(!archive.begin_check(minute(0)) && archive.is_unknown(ARCHIVE_INTERVAL, minute(0)));
-        assert!(archive.begin_check(minute(1)));
+        let mut known = KnownBackups { expiry_failed: Some(minute(0)), ..KnownBackups::default() };
+        assert_eq!([4, 5].map(|at| known.may_expire(Activity::Idle, minute(at))), [false, true]);
     }
 
     #[test]
@@ -310,19 +223,5 @@ mod tests {
             std::iter::repeat_with(|| known.may_repeat(job)).take_while(|may_repeat| *may_repeat).count()
         };
         assert_eq!([repeats("first"), repeats("second")], [REPEATS, REPEATS]);
-    }
-
-    #[test]
-    fn a_failing_archive_is_reported_after_a_while() {
-        let mut archive = Archive::default();
-        let state = |archive: &Archive, at| {
-            let (limit, now) = (Duration::from_mins(1), minute(at));
-            (archive.is_unknown(limit, now), archive.failing(limit, now) == Some("1"))
-        };
-        assert_eq!(state(&archive, 0), (true, false));
-        archive.record_check(Some("1".to_owned()), minute(0));
-        assert_eq!([state(&archive, 0), state(&archive, 1)], [(true, false), (false, true)]);
-        archive.record_check(None, minute(1));
-        assert_eq!(state(&archive, 1), (false, false));
     }
 }

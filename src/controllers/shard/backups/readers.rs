@@ -4,39 +4,57 @@
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::MultiShard;
+use multigres_crds::v1alpha1::{MultiShard, RestoreRepository};
 
 use crate::controllers::context::Context;
+use crate::controllers::shard::restore::source_names;
 use crate::observe::{JobRun, ObjectKey};
 
-/// Longest time for which the retention waits for a Job. Its pod may never start, and the archive would grow until
-/// its volume is full.
+/// Longest time for which the retention waits for a Job. Its pod may never start, or nobody may correct a failed
+/// restore, and the archive would grow until its volume is full.
 const JOB_TIMEOUT: SignedDuration = SignedDuration::from_hours(24);
 
-/// True while a Job reads the backups of a shard.
+/// True while a Job reads the backups of a shard, or a restore has failed and may be tried again.
 pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
-    let namespace = shard.namespace_str();
-    let runs = |job: &str| {
-        let job = cx.objects.get(&ObjectKey::new("Job", namespace, job));
-        job.is_some_and(|job| is_running(job.job.as_deref().copied().unwrap_or_default(), cx.clock.now().0))
+    let job = |of: &MultiShard, name: String| {
+        let job = cx.objects.get(&ObjectKey::new("Job", of.namespace_str(), &name))?;
+        Some(job.job.as_deref().copied().unwrap_or_default())
     };
-    let others = cx.stores.shards.state();
-    let mut restored = others.iter().filter(|other| is_restored_from(other, shard));
-    runs(&shard.spec.names().drill()) || restored.any(|other| runs(&other.spec.names().restore()))
+    let now = cx.clock.now().0;
+    let restores = |other: &MultiShard| {
+        // Another namespace must not keep the backups forever.
+        let copies = other.namespace() == shard.namespace()
+            && other.status.as_ref().is_some_and(|status| !status.copies.is_empty());
+        job(other, other.spec.names().restore())
+            .is_some_and(|job| may_read(job, now) || (copies && job.ended.is_none()))
+    };
+    job(shard, shard.spec.names().drill()).is_some_and(|job| job.ended.is_none() && may_read(job, now))
+        || cx.stores.shards.state().iter().any(|other| is_restored_from(other, shard) && restores(other))
 }
 
 /// True if a shard is restored from a backup of the source.
 fn is_restored_from(shard: &MultiShard, source: &MultiShard) -> bool {
     let Some(from) = shard.spec.restore_from.as_deref() else { return false };
-    let (own, theirs) = (&shard.spec, &source.spec);
-    shard.namespace() == source.namespace()
-        && from.source(&own.cluster, &own.database) == (theirs.cluster.as_str(), theirs.database.as_str())
-        && own.table_group == theirs.table_group
-        && *from.shard.as_ref().unwrap_or(&own.shard) == theirs.shard
+    let (names, theirs) = (source_names(shard, from), &source.spec);
+    let is_near = shard.namespace() == source.namespace();
+    match &from.repository {
+        Some(RestoreRepository { s3: Some(read), .. }) => theirs.backup.s3.as_ref().is_some_and(|written| {
+            // Namespaces may have different names for one endpoint.
+            read.bucket == written.bucket && read.shard_prefix(&names) == theirs.backup_prefix(written)
+        }),
+        Some(RestoreRepository { claim: Some(claim), .. }) => {
+            is_near && claim.name == theirs.names().backup()
+        }
+        _ => is_near && names.name() == theirs.names().name(),
+    }
 }
 
-fn is_running(job: JobRun, now: Timestamp) -> bool {
-    job.ended.is_none() && job.began.is_none_or(|began| now.duration_since(began) < JOB_TIMEOUT)
+fn may_read(job: JobRun, now: Timestamp) -> bool {
+    let is_recent = |time: Timestamp| now.duration_since(time) < JOB_TIMEOUT;
+    match job.ended {
+        Some((ended, has_succeeded)) => !has_succeeded && is_recent(ended),
+        None => job.began.is_none_or(is_recent),
+    }
 }
 
 #[cfg(test)]
@@ -54,7 +72,7 @@ mod tests {
                 "cluster": "prod", "database": database, "tableGroup": "default", "shard": "0-inf",
                 "globalTopology": { "address": "etcd:2379", "rootPath": "/m" },
                 "password": { "secretKeyRef": { "name": "s", "key": "k" } },
-                "backup": {}, "restoreFrom": restore_from,
+                "backup": {"s3": {"bucket": "b", "region": "r"}}, "restoreFrom": restore_from,
             },
         }))
         .unwrap()
@@ -69,6 +87,21 @@ mod tests {
             ("ns", json!({"cluster": "test", "database": "orders"}), false),
             ("ns", json!({"cluster": "test"}), false),
             ("other", json!({"database": "orders"}), false),
+            (
+                "other",
+                json!({"database": "orders", "repository": {"s3": {"bucket": "b", "region": "r"}}}),
+                true,
+            ),
+            (
+                "other",
+                json!({"database": "users", "repository": {"s3": {"bucket": "b", "region": "r"}}}),
+                false,
+            ),
+            (
+                "ns",
+                json!({"database": "orders", "repository": {"s3": {"bucket": "c", "region": "r"}}}),
+                false,
+            ),
             ("ns", Value::Null, false),
         ] {
             let restored = shard(namespace, "restored", &restore_from);
@@ -104,10 +137,11 @@ mod tests {
             (JobRun::default(), 0, true),
             (running, 23, true),
             (running, 24, false),
-            (JobRun { ended: Some((began, false)), ..running }, 0, false),
+            (JobRun { ended: Some((began, false)), ..running }, 23, true),
+            (JobRun { ended: Some((began, false)), ..running }, 24, false),
             (JobRun { ended: Some((began, true)), ..running }, 0, false),
         ] {
-            assert_eq!(is_running(job, began + SignedDuration::from_hours(hours)), expected, "{job:?}");
+            assert_eq!(may_read(job, began + SignedDuration::from_hours(hours)), expected, "{job:?}");
         }
     }
 }

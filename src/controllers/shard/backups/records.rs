@@ -41,6 +41,19 @@ impl Records {
         Self { client: cx.client.clone(), stores: cx.stores.clone(), clock: cx.clock }
     }
 
+    fn api(&self, reference: &ObjectRef<MultigresBackup>) -> Api<MultigresBackup> {
+        Api::namespaced(self.client.clone(), reference.namespace.as_deref().unwrap_or_default())
+    }
+
+    /// Reads a MultigresBackup from the API server.
+    pub async fn read(
+        &self,
+        reference: &ObjectRef<MultigresBackup>,
+        uid: &str,
+    ) -> kube::Result<Option<MultigresBackup>> {
+        Ok(self.api(reference).get_opt(&reference.name).await?.filter(|record| record.uid_str() == uid))
+    }
+
     /// Changes the status of a MultigresBackup, unless it has finished or was deleted. Returns the object if the
     /// status changed. Never overwrites changes that others have made since it was read.
     pub async fn update(
@@ -50,8 +63,7 @@ impl Records {
         wait: Option<&BackupWait>,
         change: impl Fn(&mut Vec<ShardBackup>) + Sync,
     ) -> Result<Option<MultigresBackup>, Error> {
-        let namespace = reference.namespace.clone().unwrap_or_default();
-        let api: Api<MultigresBackup> = Api::namespaced(self.client.clone(), &namespace);
+        let api = self.api(reference);
         let failed = |error: kube::Error| {
             if timed_out(&error) {
                 Error::StatusTimedOut(reference.name.clone())
@@ -60,8 +72,7 @@ impl Records {
             }
         };
         for attempt in 1.. {
-            let found = api.get_opt(&reference.name).await.map_err(failed)?;
-            let Some(record) = found.filter(|record| record.uid().as_deref() == Some(uid)) else {
+            let Some(record) = self.read(reference, uid).await.map_err(failed)? else {
                 return Ok(None);
             };
             if record.status.as_ref().is_some_and(MultigresBackupStatus::has_ended) {

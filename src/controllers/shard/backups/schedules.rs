@@ -10,7 +10,8 @@ use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::schedule::Schedule;
 use multigres_crds::v1alpha1::{
-    BackupSchedule, MultiShard, MultigresBackup, MultigresBackupSpec, MultigresBackupStatus, ShardBackup,
+    BackupSchedule, BackupType, MultiShard, MultigresBackup, MultigresBackupSpec, MultigresBackupStatus,
+    ShardBackup,
 };
 use multigres_crds::{labels, names};
 use multigres_planner::backup::{due, next, obsolete};
@@ -44,7 +45,10 @@ pub async fn follow(shard: &MultiShard, cx: &Context, expected: Option<Timestamp
             for record in open() {
                 overtake(cx, record, now).await;
             }
-            if let Err(error) = create(shard, cx, schedule, run.at).await {
+            let spec = MultigresBackupSpec { type_: schedule.type_, ..MultigresBackupSpec::default() };
+            if let Err(error) =
+                create(shard, cx, &schedule.name, &run.at.strftime("%Y%m%d%H%M").to_string(), spec).await
+            {
                 tracing::warn!(schedule = schedule.name, "no backup is made: {}", api_error::message(&error));
                 // The run stays due, so it is tried again at the next reconciliation.
                 return expected;
@@ -54,6 +58,21 @@ pub async fn follow(shard: &MultiShard, cx: &Context, expected: Option<Timestamp
     }
     // If a schedule was changed, its next run may be earlier than expected.
     next(&schedules, now)
+}
+
+/// Creates a MultigresBackup after a gap. Returns true if it exists.
+pub async fn request_for_gap(shard: &MultiShard, cx: &Context, type_: BackupType, is_new: bool) -> bool {
+    let spec = MultigresBackupSpec {
+        type_,
+        new_repository: is_new.then_some(true),
+        ..MultigresBackupSpec::default()
+    };
+    let second = cx.clock.now().0.strftime("%Y%m%d%H%M%S").to_string();
+    prune(cx, &records(shard, cx)).await;
+    let created = create(shard, cx, "gap", &second, spec).await;
+    created
+        .inspect_err(|error| tracing::warn!("no backup is made after a gap: {}", api_error::message(error)))
+        .is_ok()
 }
 
 /// Lets a MultigresBackup fail for the shards that have not begun it, so that they report this and no requests pile up.
@@ -95,24 +114,23 @@ pub fn records(shard: &MultiShard, cx: &Context) -> Vec<Arc<MultigresBackup>> {
 async fn create(
     shard: &MultiShard,
     cx: &Context,
-    schedule: &BackupSchedule,
-    at: Timestamp,
+    schedule: &str,
+    at: &str,
+    spec: MultigresBackupSpec,
 ) -> kube::Result<()> {
     let (cluster, database) = (&shard.spec.cluster, &shard.spec.database);
-    let minute = at.strftime("%Y%m%d%H%M").to_string();
     let record = MultigresBackup {
         metadata: ObjectMeta {
-            name: Some(names::scheduled_backup(cluster, database, &schedule.name, &minute)),
+            name: Some(names::scheduled_backup(cluster, database, schedule, at)),
             namespace: shard.namespace(),
-            labels: Some(labels::of_scheduled_backup(cluster, database, &schedule.name)),
+            labels: Some(labels::of_scheduled_backup(cluster, database, schedule)),
             ..ObjectMeta::default()
         },
         spec: MultigresBackupSpec {
             cluster: cluster.clone(),
             database: database.clone(),
-            type_: schedule.type_,
-            schedule: Some(schedule.name.clone()),
-            ..MultigresBackupSpec::default()
+            schedule: Some(schedule.to_owned()),
+            ..spec
         },
         status: None,
     };

@@ -1,10 +1,11 @@
-//! Reports init containers that keep an instance from starting, because its image or its bucket cannot be used. Only a
+//! Reports init containers that keep an instance from starting, because its image or its repository cannot be used. Only a
 //! person can correct this.
 
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
 
 use crate::controllers::context::Context;
+use crate::controllers::shard::backups::is_moving;
 use crate::controllers::shard::observe::pods;
 use crate::observe::FailedCheck;
 use crate::status::Trouble;
@@ -17,13 +18,22 @@ pub fn failed_check(shard: &MultiShard, cx: &Context, roles: &Roles) -> Option<T
         .filter(|(_, observed)| !observed.deleting)
         .filter_map(|(key, observed)| Some((key.name, observed.instance.as_ref()?.failed_check.clone()?)))
         // An instance that starts late finds the first backup of its own shard. Its next attempt succeeds.
-        .filter(|(_, check)| !(roles.has_poolers() && matches!(check, FailedCheck::Bucket { .. })));
+        .filter(|(_, check)| {
+            !(roles.has_poolers() && !is_moving(shard) && matches!(check, FailedCheck::Bucket { .. }))
+        });
     // The pods have no order, but the message must not change at each call.
     let (pod, check) = found.min()?;
     Some(match check {
         FailedCheck::Image { image, why } => Trouble::lasting(
             Reason::ImageUnsuitable,
             format!("Image {image} of pod {pod} cannot be used: {why}. Use another image."),
+        ),
+        FailedCheck::Copy { why } => {
+            Trouble::lasting(Reason::CopyFailed, format!("Pod {pod} gets no data: {why}."))
+        }
+        FailedCheck::Bucket { why } if is_moving(shard) => Trouble::lasting(
+            Reason::BucketUnusable,
+            format!("The backups do not move, and pod {pod} does not start: {why}."),
         ),
         FailedCheck::Bucket { why } => {
             Trouble::lasting(Reason::BucketUnusable, format!("The database does not start: {why}."))

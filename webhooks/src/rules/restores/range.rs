@@ -1,9 +1,9 @@
 //! Determines the targets to which a source can be restored, from the status of its cluster and its MultigresBackups.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::Timestamp;
 use k8s_openapi::jiff::civil::DateTime;
 use k8s_openapi::jiff::tz::TimeZone;
-use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::{RecoverableRange, RestoreTarget, ShardBackup};
 
 use super::{Restore, records};
@@ -70,7 +70,9 @@ fn out_of_range(restore: &Restore<'_>, time: Timestamp, now: &Known<Timestamp>) 
 fn ranges(restore: &Restore<'_>) -> Vec<RecoverableRange> {
     let Some(backups) = restore.backups() else { return Vec::new() };
     match &backups.earliest_recoverable {
-        Some(from) if backups.recoverable.is_empty() => vec![RecoverableRange { from: from.clone(), until: None }],
+        Some(from) if backups.recoverable.is_empty() => {
+            vec![RecoverableRange { from: from.clone(), until: None }]
+        }
         _ => backups.recoverable.clone(),
     }
 }
@@ -128,10 +130,14 @@ fn no_such_backup(
     // A name has the start of a backup, and the status its end. So only a later backup proves that this one is gone.
     let Time(oldest) = kept_ends(restore)?.last()?;
     let is_proof = |backup: &ShardBackup| {
-        backup.backup_id.as_deref() > Some(full) && backup.completion_time.as_ref().is_some_and(|end| end.0 <= *oldest)
+        backup.backup_id.as_deref() > Some(full)
+            && backup.completion_time.as_ref().is_some_and(|end| end.0 <= *oldest)
     };
     recorded_full_backups(cx, restore)?.iter().any(is_proof).then(|| {
-        format!("{} is before the oldest backup that is kept; use one that ended at {oldest} or later", quote(id))
+        format!(
+            "{} is before the oldest backup that is kept; use one that ended at {oldest} or later",
+            quote(id)
+        )
     })
 }
 
@@ -153,7 +159,8 @@ fn recorded_full_backups(cx: &ClusterContext<'_>, restore: &Restore<'_>) -> Opti
 /// first one, which Multigres takes itself.
 fn full_backups(cx: &ClusterContext<'_>, restore: &Restore<'_>) -> Option<Vec<ShardBackup>> {
     let (ends, recorded) = (kept_ends(restore)?, recorded_full_backups(cx, restore)?);
-    let ended_at = |end: &Time| recorded.iter().find(|backup| backup.completion_time.as_ref() == Some(end)).cloned();
+    let ended_at =
+        |end: &Time| recorded.iter().find(|backup| backup.completion_time.as_ref() == Some(end)).cloned();
     ends.iter().map(ended_at).collect()
 }
 

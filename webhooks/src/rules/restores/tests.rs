@@ -33,11 +33,7 @@ fn prod_with_status(backups: &Value) -> Recorded {
             edit("/metadata", "/name", json!("prod")),
             edit(SHORT, "/name", json!("orders")),
             edit(SHORT, "/spec/images", json!({"postgres": "postgres:16"})),
-            edit(
-                "",
-                "/status",
-                json!({"databases": {"orders": {"backup": backups}}}),
-            ),
+            edit("", "/status", json!({"databases": {"orders": {"backup": backups}}})),
         ],
     );
     let condition = json!({
@@ -163,8 +159,9 @@ fn targets_are_accepted_if_older_backups_may_exist() {
         (&[END; 100], [0, 0]),
         (&[], [0, 0]),
     ] {
-        let errors = [json!({"lsn": "1/9F"}), json!({"backup": "20261127-020002F"})]
-            .map(|target| found("R01", &edited(small(), &from(orders(target))), None, &prod_with(full)).len());
+        let errors = [json!({"lsn": "1/9F"}), json!({"backup": "20261127-020002F"})].map(|target| {
+            found("R01", &edited(small(), &from(orders(target))), None, &prod_with(full)).len()
+        });
         assert_eq!(errors, expected, "{full:?}");
     }
 }
@@ -172,7 +169,8 @@ fn targets_are_accepted_if_older_backups_may_exist() {
 #[test]
 fn only_recoverable_times_are_offered() {
     let at = |hour: u8| format!("2026-11-30T{hour:02}:00:00Z");
-    let ranges = [(4, 6), (8, 10), (12, 14)].map(|(from, until)| json!({"from": at(from), "until": at(until)}));
+    let ranges =
+        [(4, 6), (8, 10), (12, 14)].map(|(from, until)| json!({"from": at(from), "until": at(until)}));
     let lookup = prod_with_status(&json!({"count": 1, "full": [END], "recoverable": ranges}));
     let restore = |target: Value| edited(small(), &from(orders(target)));
     let range = |from: u8| format!("from {} to {}", at(from), at(from + 2));
@@ -192,7 +190,8 @@ fn only_recoverable_times_are_offered() {
         assert_eq!(offered, nearest.as_deref(), "{hour}");
     }
     assert!(found("R01", &restore(json!({"backup": "20261130-020003F"})), None, &lookup).is_empty());
-    let warned = "\"short\": its source can be restored only up to 2026-11-30T14:00:00Z; set restoreFrom.target.time";
+    let warned =
+        "\"short\": its source can be restored only up to 2026-11-30T14:00:00Z; set restoreFrom.target.time";
     assert_eq!(found("R01", &restore(json!({})), None, &lookup), [warned]);
 }
 

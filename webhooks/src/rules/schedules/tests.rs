@@ -106,11 +106,7 @@ fn keeping_fewer_backups_causes_a_warning() {
             ([days(2, 30), daily.clone()].concat(), keep(2), &[one]),
             ([days(3, 30), daily.clone()].concat(), days(3, 1), &[]),
             ([keep(14), daily.clone()].concat(), days(1, 4), &[]),
-            (
-                [keep(14), daily.clone()].concat(),
-                keep(2),
-                &[one],
-            ),
+            ([keep(14), daily.clone()].concat(), keep(2), &[one]),
             // From the default schedule, and within a day.
             (
                 twice,

@@ -198,7 +198,9 @@ fn the_warning_names_no_single_backup_for_several_shards() {
 #[test]
 fn a_database_with_retained_data_needs_no_source() {
     let new = cluster(GROUPS, json!({"cluster": "prod"}));
-    for (shards, pool, is_restored) in [(ALL, Some("a"), false), (&ALL[..2], Some("a"), true), (ALL, None, true)] {
+    for (shards, pool, is_restored) in
+        [(ALL, Some("a"), false), (&ALL[..2], Some("a"), true), (ALL, None, true)]
+    {
         let volumes = Volumes { cluster: "c", shards, pool };
         let expected = is_restored.then_some("NotFound ~.cluster");
         assert_eq!(findings("R01", &new, None, &volumes), expected.as_slice(), "{shards:?} {pool:?}");

@@ -1,0 +1,191 @@
+//! The status of a shard's backups, with its Events and metrics.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::Timestamp;
+use kube::{Resource, ResourceExt};
+use multigres_crds::kind::StoredObject;
+use multigres_crds::schedule;
+use multigres_crds::v1alpha1::{
+    BackupStatus, BackupType, DrillResult, MultiShard, RecoverableRange, RestoreRepository, Truth, condition,
+};
+use multigres_planner::Reason;
+use multigres_planner::backup::StoredBackup;
+use multigres_planner::backup::survey::{Chain, Survey};
+use multigres_planner::shard::BackupRequest;
+
+use super::schedules::{schedules, time};
+use super::{is_moving, stranger};
+use crate::controllers::context::Context;
+use crate::controllers::shard::drill;
+use crate::events::EventReason;
+use crate::metrics::ShardGauges;
+use crate::status::ConditionState;
+use crate::status::backups::{BACKED_UP, Health, MAX_LISTED, repository, set_ranges};
+
+/// Status of a shard's backups.
+pub struct BackupReport {
+    pub status: BackupStatus,
+    pub condition: ConditionState,
+    /// Their location. None while it is not that of the spec yet.
+    pub repository: Option<RestoreRepository>,
+}
+
+/// Publishes an Event when the condition reports a problem that has no Event of its own.
+pub async fn announce(shard: &MultiShard, cx: &Context, current: &ConditionState) {
+    let status = shard.status.as_ref();
+    let recorded = status.and_then(|status| condition(&status.conditions, BACKED_UP));
+    let recorded = recorded.map(|recorded| recorded.reason.as_str());
+    let is_news =
+        cx.shards.with(shard, |known| known.backed_up.is_news(recorded, Some(current.reason.as_str())));
+    let reason = match current.reason {
+        Reason::ArchiveFailing => EventReason::ArchiveFailing,
+        Reason::BackupStale => EventReason::BackupStale,
+        Reason::ArchiveGap => EventReason::ArchiveGap,
+        _ => return,
+    };
+    if is_news {
+        cx.events.warning(&shard.object_ref(&()), reason, current.message.clone()).await;
+    }
+}
+
+/// The status of a shard's backups. Values that this process has not observed yet are kept.
+pub fn report(
+    shard: &MultiShard,
+    cx: &Context,
+    requests: &[BackupRequest],
+    next_scheduled: Option<Timestamp>,
+) -> BackupReport {
+    let mut status = shard.status.as_ref().and_then(|status| status.backup.clone()).unwrap_or_default();
+    status.next_scheduled = next_scheduled.map(time);
+    status.last_drill = drill::last(shard, cx);
+    let (uid, now, moment) = (shard.uid_str(), cx.clock.now().0, cx.clock.moment());
+    let primary = shard.status.as_ref().and_then(|status| status.primary.as_deref());
+    let (found, is_current, is_in_doubt, archive_failure) = cx.shards.backups.known(uid, |known| {
+        add_failure(&mut status, &mut known.failed, now);
+        let (repository, failure) = (&known.repository, known.archive.failure(shard, moment));
+        (
+            repository.found.clone(),
+            repository.current().is_some(),
+            repository.is_in_doubt(primary, moment),
+            failure,
+        )
+    });
+    let has_arrived = is_current
+        && found.as_ref().is_some_and(|found| !found.survey.is_former && found.chain == Chain::Whole);
+    let is_leaving = is_moving(shard) && !has_arrived;
+    // Restores read the former location until then.
+    if let Some(found) = found.as_ref().filter(|found| found.survey.is_former == is_leaving) {
+        add_contents(&mut status, &found.survey.backups, found.ranges.clone(), now);
+    }
+    let said = recorded(shard);
+    let was = |reason| said.as_ref().is_some_and(|said| said.reason == reason);
+    let fills_up =
+        found.as_ref().map_or(was(Reason::BackupVolumeFilling), |found| fills_up(shard, &found.survey, now));
+    let problem = match &found {
+        Some(found) => repository::problem(&found.survey, found.chain, is_leaving),
+        None => said.clone().and_then(repository::recorded_problem),
+    };
+    let size = found.as_ref().and_then(|found| found.survey.backups.last()).map_or(0, |newest| newest.size);
+    let archive_fails = archive_failure.is_some();
+    cx.shards.backups.publish(uid, ShardGauges { archive_fails, fills_up, ..gauges(shard, &status, size) });
+    // A run without a MultigresBackup, because the cluster is paused or the API server refused the object.
+    let overdue = next_scheduled.filter(|next| *next <= now);
+    let (written, schedules): (Vec<_>, Vec<_>) = schedules(shard).into_iter().unzip();
+    let has_drills = shard.spec.backup.drill.is_some();
+    let refused_drill = cx.shards.with(shard, |known| known.drill_refusal.clone()).filter(|_| has_drills);
+    let health = Health {
+        backups: &status,
+        schedules: &schedules,
+        bounds_archive: written.iter().any(|schedule| schedule.type_ == BackupType::Full),
+        awaited_since: requests.iter().map(|request| request.created).chain(overdue).min(),
+        last_drill: status.last_drill.as_ref().filter(|_| has_drills),
+        refused_drill: refused_drill.as_deref(),
+        stuck_drill: drill::stuck(shard, cx),
+        archive_failure: archive_failure.as_deref(),
+        repository: problem.as_ref(),
+        is_in_doubt: is_in_doubt || (found.is_none() && said.is_none_or(|said| said.status != Truth::True)),
+        fills_up,
+        now,
+    };
+    let foreign = stranger(shard, cx)
+        .map(|trouble| ConditionState::new(BACKED_UP, false, trouble.reason, trouble.message));
+    let condition = foreign.unwrap_or_else(|| health.condition());
+    BackupReport { condition, status, repository: (!is_leaving).then(|| shard.spec.repository()) }
+}
+
+/// The condition in the status, which an earlier process may have written.
+pub fn recorded(shard: &MultiShard) -> Option<ConditionState> {
+    let said = condition(&shard.status.as_ref()?.conditions, BACKED_UP)?;
+    let status = [Truth::True, Truth::False].into_iter().find(|truth| truth.as_str() == said.status)?;
+    Some(ConditionState::new(BACKED_UP, status, said.reason.parse().ok()?, &said.message))
+}
+
+fn fills_up(shard: &MultiShard, survey: &Survey, now: Timestamp) -> bool {
+    survey.space.is_some_and(|space| {
+        let full = schedules(shard).into_iter().filter(|(written, _)| written.type_ == BackupType::Full);
+        let full: Vec<_> = full.map(|(_, schedule)| schedule).collect();
+        let runs = schedule::runs(&full, now).map(|(_, run)| run);
+        space.fills_up(&survey.backups, shard.spec.backup.retention(), runs, now)
+    })
+}
+
+/// Adds the last failure to a status. Times after `now` are from a clock that was ahead, and must not hide later results.
+fn add_failure(status: &mut BackupStatus, failed: &mut Option<Timestamp>, now: Timestamp) {
+    let past = |recorded: Option<Time>| recorded.map(|recorded| recorded.min(time(now)));
+    *failed = failed.map(|failed| failed.min(now));
+    status.last_successful = past(status.last_successful.take());
+    status.last_failed = past(status.last_failed.take()).max(failed.map(time));
+}
+
+fn add_contents(
+    status: &mut BackupStatus,
+    backups: &[StoredBackup],
+    ranges: Vec<RecoverableRange>,
+    now: Timestamp,
+) {
+    let complete = || backups.iter().rev().filter(|backup| backup.complete);
+    status.count = i32::try_from(complete().count()).unwrap_or(i32::MAX);
+    status.full = complete()
+        .filter(|backup| backup.is_full())
+        .map(|backup| time(backup.ended))
+        .take(MAX_LISTED)
+        .collect();
+    let last = complete().map(|backup| backup.ended).filter(|ended| *ended <= now).max();
+    status.last_successful = status.last_successful.take().max(last.map(time));
+    set_ranges(status, ranges);
+}
+
+fn gauges(shard: &MultiShard, status: &BackupStatus, size: u64) -> ShardGauges {
+    let passed = status.last_drill.as_ref().filter(|drill| drill.result == DrillResult::Passed);
+    let (cluster, database) = (shard.spec.cluster.clone(), shard.spec.database.clone());
+    ShardGauges {
+        database: [shard.namespace().unwrap_or_default(), cluster, database],
+        last_success: status.last_successful.as_ref().map_or(0, |time| time.0.as_second()),
+        size: i64::try_from(size).unwrap_or(i64::MAX),
+        count: status.count.into(),
+        drill: passed.map(|drill| drill.seconds.into()),
+        ..ShardGauges::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clock_that_was_ahead_does_not_hide_later_failures() {
+        let at = |text: &str| -> Timestamp { format!("2026-11-{text}:00Z").parse().unwrap() };
+        let (ahead, corrected) = (at("30T02:00"), at("29T03:00"));
+        let backups = [StoredBackup { ended: ahead, complete: true, ..StoredBackup::default() }];
+        let mut status = BackupStatus { last_successful: Some(time(ahead)), ..BackupStatus::default() };
+        let mut observe = |mut failed, now| {
+            add_failure(&mut status, &mut failed, now);
+            add_contents(&mut status, &backups, Vec::new(), now);
+            (status.last_successful.clone(), status.last_failed.clone())
+        };
+        assert_eq!(observe(None, corrected), (Some(time(corrected)), None));
+        // The corrected time stays, so that the status does not change all the time.
+        let expected = (Some(time(corrected)), Some(time(at("29T04:00"))));
+        assert_eq!(observe(Some(at("29T04:00")), at("29T05:00")), expected);
+    }
+}

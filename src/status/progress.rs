@@ -1,0 +1,54 @@
+//! The progress of a copy, from the lines that `src/build/progress.sh` prints, and as a bar.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::SignedDuration;
+use multigres_crds::v1alpha1::CopyProgress;
+
+/// The last progress in an output.
+pub fn read(output: &str, time: Time) -> Option<CopyProgress> {
+    let line = output.lines().rev().find_map(|line| line.strip_prefix("progress "))?;
+    let mut numbers = line.split(' ').map(|word| word.parse::<i64>().ok().filter(|number| *number >= 0));
+    let (bytes, total_bytes, seconds) = (numbers.next()??, numbers.next()??, numbers.next()??);
+    let bytes_per_second = bytes / seconds.max(1);
+    let seconds_left = (total_bytes - bytes).max(0).checked_div(bytes_per_second);
+    Some(CopyProgress { time, bytes, total_bytes, bytes_per_second, seconds_left })
+}
+
+/// One line for a terminal.
+pub fn bar(progress: &CopyProgress) -> String {
+    let CopyProgress { bytes, total_bytes, bytes_per_second, seconds_left, .. } = *progress;
+    let percent =
+        usize::try_from(bytes.saturating_mul(100) / total_bytes.max(1)).unwrap_or_default().min(100);
+    let left = seconds_left.map(|left| format!(", {:#} left", SignedDuration::from_secs(left)));
+    let (done, left) = ("#".repeat(percent / 5), left.unwrap_or_default());
+    format!("[{done:-<20}] {percent}% of {}, {}/s{left}", size(total_bytes), size(bytes_per_second))
+}
+
+/// A number of bytes in the largest unit that leaves two digits.
+fn size(bytes: i64) -> String {
+    let unit = [("TiB", 40), ("GiB", 30), ("MiB", 20)].into_iter().find(|(_, bits)| bytes >> bits >= 10);
+    let (unit, bits) = unit.unwrap_or(("KiB", 10));
+    format!("{} {unit}", bytes >> bits)
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::jiff::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn the_last_line_of_progress_becomes_a_bar() {
+        for (output, expected) in [
+            ("progress 0 0 0", Some("[--------------------] 0% of 0 KiB, 0 KiB/s")),
+            (
+                "progress 1 2 3\nprogress 1073741824 4294967296 32\nlog",
+                Some("[#####---------------] 25% of 4096 MiB, 32 MiB/s, 1m 36s left"),
+            ),
+            ("progress -1 2 3", None),
+            ("progress 1 2", None),
+        ] {
+            assert_eq!(read(output, Time(Timestamp::UNIX_EPOCH)).as_ref().map(bar).as_deref(), expected);
+        }
+    }
+}

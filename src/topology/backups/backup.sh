@@ -1,0 +1,35 @@
+# shellcheck shell=bash
+# Takes the backup of job $1, unless an earlier attempt has, verifies it, and prints all backups. If $2 is "true", a
+# missing repository is created first. Further arguments are options of `pgbackrest backup`.
+job=$1 creates=$2
+shift 2
+export PGBACKREST_PROCESS_MAX=4
+
+# Prints the name of the job's backup. The annotations of a backup come before its label.
+label() {
+    backups | sed -n "s/.*\"job_id\":\"$job\"//p" | tr , '\n' | sed -n 's/^"label":"\(.*\)"$/\1/p' | sed -n 1p
+}
+
+if [[ $creates == true ]]; then
+    pgbackrest stanza-create
+    for history in "$PGDATA"/pg_wal/*.history; do
+        [[ ! -e $history ]] || pgbackrest archive-push "$history"
+    done
+fi
+name=$(label)
+if [[ -z $name ]]; then
+    echo "$(du -sb --exclude=pg_wal "$PGDATA" 2>/dev/null | cut -f 1) $(date +%s)" >copying
+    # The archive of a busy primary can be minutes behind at the end.
+    pgbackrest --log-level-console=detail --archive-timeout=600 --exclude=postgresql.log --exclude=log/ \
+        --annotation=job_id="$job" "$@" backup >log
+    name=$(sed -n 's/.*new backup label = //p' log)
+fi
+# `verify` exits with 0 whatever it finds.
+pgbackrest --set="$name" --output=text --verbose verify >verified
+if ! grep -q "backup: $name, status: valid" verified; then
+    echo "ERROR: backup $name cannot be read again: $(sed -n "s/.*backup: $name, //p" verified)"
+    # Restores would prefer it to an older good one.
+    pgbackrest --set="$name" --repo1-retention-archive=9999999 expire
+    exit 1
+fi
+backups

@@ -1,0 +1,148 @@
+//! Reads the output of `survey.sh` and of `pgbackrest info`.
+
+use k8s_openapi::jiff::Timestamp;
+use multigres_crds::v1alpha1::MultiShardSpec;
+use multigres_planner::backup::StoredBackup;
+use multigres_planner::backup::space::Space;
+use multigres_planner::backup::survey::{Fault, Survey};
+use multigres_planner::backup::wal::{Position, WalFile, WalFiles};
+use serde_json::Value;
+
+use super::task::cause;
+
+/// Lines whose first word says what they describe.
+#[derive(Clone, Copy)]
+pub struct Listing<'a>(pub &'a str);
+
+impl<'a> Listing<'a> {
+    /// The survey, by a script that may have failed.
+    pub fn survey(self, current: WalFile, has_failed: bool) -> Survey {
+        let backups =
+            self.backups().and_then(|backups| if has_failed { Err(self.unusable()) } else { Ok(backups) });
+        let files = |key| WalFiles(self.pairs(key, WalFile::parse, WalFile::parse).collect());
+        let bytes = |text: &str| text.parse().ok();
+        Survey {
+            fault: backups.as_ref().err().cloned(),
+            backups: backups.unwrap_or_default(),
+            current,
+            ancestors: self.pairs("ancestor", |text| text.parse().ok(), Position::parse).collect(),
+            archived: files("archived"),
+            queued: files("queued"),
+            kept: files("kept"),
+            space: self.pairs("space", bytes, bytes).next().map(|(free, archive)| Space { free, archive }),
+            ..Survey::default()
+        }
+    }
+
+    /// True if the listed repository is that of a spec.
+    pub fn is_of(self, shard: &MultiShardSpec) -> bool {
+        let found = ["s3-bucket", "s3-region", "s3-endpoint", "path"].map(|key| self.values(key).next());
+        let Some(s3) = &shard.backup.s3 else { return found[0].is_none() };
+        let endpoint = s3.endpoint.clone().unwrap_or_else(|| format!("s3.{}.amazonaws.com", s3.region));
+        let path = format!("/{}/multigres", shard.backup_prefix(s3));
+        found == [&s3.bucket, &s3.region, &endpoint, &path].map(|value| Some(value.as_str()))
+    }
+
+    /// The backups, oldest first.
+    pub fn backups(self) -> Result<Vec<StoredBackup>, Fault> {
+        let info = self.values("info").find_map(|json| serde_json::from_str::<Value>(json).ok());
+        let stanza = &info.ok_or_else(|| self.unusable())?[0];
+        let status = &stanza["repo"][0]["status"];
+        match status["code"].as_u64() {
+            // With backups, without any, and with damaged pages in one.
+            Some(0 | 2 | 6) => {}
+            // Without its directory, and without its files.
+            Some(1 | 3) => return Err(Fault::Missing),
+            _ => {
+                // Further lines differ in each request to a bucket, and would change the status each time.
+                let lines: Vec<&str> =
+                    status["message"].as_str().unwrap_or_default().lines().take(2).collect();
+                return Err(Fault::Unusable(cause(&lines.join(" "))));
+            }
+        }
+        let all = |key: &str| stanza[key].as_array().into_iter().flatten();
+        let system = all("db").next_back().and_then(|database| database["system-id"].as_u64());
+        if self.values("system").any(|own| own.parse().ok() != system) {
+            return Err(Fault::Unusable("it has the backups of another database".to_owned()));
+        }
+        Ok(all("backup").filter_map(backup).collect())
+    }
+
+    fn unusable(self) -> Fault {
+        Fault::Unusable(cause(self.0))
+    }
+
+    fn values(self, key: &str) -> impl Iterator<Item = &'a str> {
+        self.0.lines().filter_map(move |line| line.strip_prefix(key)?.strip_prefix(' '))
+    }
+
+    fn pairs<A, B>(
+        self,
+        key: &str,
+        first: fn(&str) -> Option<A>,
+        second: fn(&str) -> Option<B>,
+    ) -> impl Iterator<Item = (A, B)> {
+        self.values(key)
+            .map(str::split_whitespace)
+            .filter_map(move |mut words| first(words.next()?).zip(second(words.next()?)))
+    }
+}
+
+fn backup(backup: &Value) -> Option<StoredBackup> {
+    let text = |pointer| backup.pointer(pointer)?.as_str();
+    Some(StoredBackup {
+        id: text("/label")?.to_owned(),
+        job: text("/annotation/job_id").unwrap_or_default().to_owned(),
+        complete: backup["error"] != true,
+        size: backup["info"]["size"].as_u64()?,
+        stored_size: backup["info"]["repository"]["delta"].as_u64()?,
+        timeline: WalFile::parse(text("/archive/stop")?)?.timeline,
+        start: Position::parse(text("/lsn/start")?)?,
+        stop: Position::parse(text("/lsn/stop")?)?,
+        // pgBackRest compares whole seconds, and wants a backup that has stopped before the target.
+        ended: Timestamp::from_second(backup["timestamp"]["stop"].as_i64()?.checked_add(1)?).ok()?,
+        from_primary: text("/annotation/pooler_type") == Some("PRIMARY"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use multigres_planner::backup::survey::Chain;
+    use serde_json::json;
+
+    use super::*;
+
+    fn survey(code: u8, system: u8, has_failed: bool) -> Survey {
+        let info = json!([{
+            "repo": [{"status": {"code": code, "message": "unable to load:\n403\nrequest 17"}}],
+            "db": [{"system-id": system}],
+            "backup": [{
+                "label": "1F", "error": false, "annotation": {"job_id": "j"}, "timestamp": {"stop": 9},
+                "archive": {"stop": "000000010000000000000002"}, "lsn": {"start": "0/2000028", "stop": "0/2000120"},
+                "info": {"size": 8, "repository": {"delta": 4}},
+            }],
+        }]);
+        let output = format!(
+            "system 7\nancestor 1\t0/40000A0\tno target\ninfo {info}\n\
+             archived 000000010000000000000001 000000010000000000000003\narchived 00000002.history 00000002.history\n\
+             space   50 6\nERROR: [053]: no list"
+        );
+        Listing(&output).survey(WalFile::parse("000000020000000000000004").unwrap(), has_failed)
+    }
+
+    #[test]
+    fn only_a_complete_listing_of_the_own_database_offers_times() {
+        let good = survey(0, 7, false);
+        assert_eq!((good.chain(), good.space), (Chain::Whole, Some(Space { free: 50, archive: 6 })));
+        assert_eq!(good.ranges(true)[0].from.0.as_second(), 10);
+        let unusable = |why: &str| Fault::Unusable(why.to_owned());
+        for (survey, fault) in [
+            (survey(1, 7, true), Fault::Missing),
+            (survey(99, 7, true), unusable("unable to load: 403")),
+            (survey(0, 8, false), unusable("it has the backups of another database")),
+            (survey(0, 7, true), unusable("[053]: no list")),
+        ] {
+            assert_eq!((survey.ranges(true), survey.fault), (vec![], Some(fault)));
+        }
+    }
+}

@@ -1,0 +1,13 @@
+# shellcheck shell=bash
+# The beginning of each script. It uses the settings with which PostgreSQL archives its WAL.
+set -euo pipefail
+export PGBACKREST_CONFIG=/data/pgbackrest/pgbackrest.conf PGPASSFILE=/data/pgbackrest/pgbackrest.pgpass
+export PGBACKREST_STANZA=multigres PGBACKREST_LOG_LEVEL_FILE=off PGBACKREST_LOG_LEVEL_CONSOLE=off
+export PGBACKREST_LOG_LEVEL_STDERR=error LC_ALL=C TZ=UTC
+
+# Prints the backups in one line. Their references would grow with the square of their number.
+backups() {
+    local json
+    json=$(pgbackrest --output=json info) || return
+    sed 's/^/info /; s/"reference":\[[^]]*\]/"reference":null/g' <<<"$json"
+}

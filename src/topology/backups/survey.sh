@@ -1,0 +1,35 @@
+# shellcheck shell=bash
+# Prints the contents of the repository, and the WAL of this primary, whose newest history file is $1. The first word of a
+# line says what it describes. The primary's files come first, because they move to the archive.
+export PGBACKREST_IO_TIMEOUT=15
+
+# Reads names of files, and prints the first and the last one of each run of consecutive segments or history file.
+runs() {
+    sed -nE 's/^(.*\/)?([0-9A-F]{24}|[0-9A-F]{8}\.history)(-.*)?$/\2/p' | sort -u | {
+        first='' last='' next=''
+        while read -r name; do
+            if [[ $name != "$next" ]]; then
+                [[ -z $first ]] || echo "$1 $first $last"
+                first=$name
+            fi
+            last=$name next=''
+            [[ $name != *.history ]] || continue
+            number=$((0x${name:8:8} * 256 + 0x${name:16} + 1))
+            printf -v next %s%08X%08X "${name::8}" $((number / 256)) $((number % 256))
+        done
+        [[ -z $first ]] || echo "$1 $first $last"
+    }
+}
+
+with_status() { find "$PGDATA/pg_wal/archive_status" -name "*.$1" | sed "s/\.$1\$//"; }
+
+sed -nE 's/^repo1-(path|s3-bucket|s3-region|s3-endpoint)=/\1 /p' "$PGBACKREST_CONFIG"
+pg_controldata | sed -n 's/^Database system identifier: */system /p'
+[[ $1 == 00000001.history ]] || sed -n 's/^[0-9]/ancestor &/p' "$PGDATA/pg_wal/$1"
+with_status ready | runs queued
+with_status 'done' | runs kept
+backups
+pgbackrest --recurse repo-ls archive/multigres | runs archived
+if grep -qx repo1-type=posix "$PGBACKREST_CONFIG"; then
+    echo "space $(df -B1 --output=avail /backups | tail -n 1) $(du -sB1 /backups/archive 2>/dev/null | cut -f 1)"
+fi
