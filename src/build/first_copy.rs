@@ -29,7 +29,7 @@ pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option
     let advice = if bucket_check::is_new(shard, status) {
         ""
     } else if shard.former_repository(status).is_some() {
-        "Wait for the first backup in the new location, or return to the former location"
+        "If no backup runs in the new location, return to the former location until this instance has its data"
     } else {
         "Make the repository readable. If it is lost, run kubectl multigres backup with --new-repository"
     };

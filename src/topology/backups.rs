@@ -25,18 +25,19 @@ use super::{Error, sql};
 use crate::build::pgbackrest;
 
 /// Returns the number of files that have waited for the archiver, and the last one that it failed to archive, if none
-/// was archived since.
-const ARCHIVER: &str = "select pg_catalog.concat_ws(' ', \
-     (select pg_catalog.count(*) from pg_catalog.pg_ls_archive_statusdir() where name operator(pg_catalog.~~) '%.ready' \
-     and modification operator(pg_catalog.<) (pg_catalog.now() operator(pg_catalog.-) interval '5 s')), \
-     (select last_failed_wal from pg_catalog.pg_stat_archiver \
-     where last_failed_time operator(pg_catalog.>) coalesce(last_archived_time, '-infinity')))";
+/// was archived since, or else the first one that has waited for ten minutes.
+const ARCHIVER: &str = "with waiting as (select name, pg_catalog.now() operator(pg_catalog.-) modification as age \
+     from pg_catalog.pg_ls_archive_statusdir() where name operator(pg_catalog.~~) '%.ready') \
+     select pg_catalog.concat_ws(' ', \
+     (select pg_catalog.count(*) from waiting where age operator(pg_catalog.>) interval '5 s'), \
+     coalesce((select last_failed_wal from pg_catalog.pg_stat_archiver \
+     where last_failed_time operator(pg_catalog.>) coalesce(last_archived_time, '-infinity')), \
+     (select pg_catalog.left(pg_catalog.min(name), -6) from waiting where age operator(pg_catalog.>) interval '10 min')))";
 const CURRENT_SEGMENT: &str = "select pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_flush_lsn())";
 /// Also wakes the archiver.
 const SWITCH_SEGMENT: &str = "select pg_catalog.pg_switch_wal()";
 /// Makes PostgreSQL keep some files until it has archived them. It may have removed one just now.
-const QUEUE: &str =
-    r#"cd "$PGDATA/pg_wal/archive_status"; for name; do mv "$name.done" "$name.ready" || :; done"#;
+const QUEUE: &str = r#"cd "$PGDATA/pg_wal/archive_status"; for name; do mv "$name.done" "$name.ready" && touch -c "$name.ready" || :; done"#;
 /// Number of files that one survey queues. A command line has room for some thousands.
 const MAX_QUEUED: usize = 2000;
 
@@ -75,7 +76,7 @@ pub struct SurveyOrder {
 pub struct Archiver {
     /// Number of files that have waited for some seconds.
     pub backlog: u32,
-    /// The file that it fails to archive.
+    /// The file that it fails to archive, or to archive in time.
     pub failed: Option<String>,
 }
 

@@ -30,6 +30,8 @@ pub struct Backups {
     pub from_standbys: bool,
     /// True if nothing recent can be restored, so that backups come before rollouts and switchovers.
     pub is_urgent: bool,
+    /// True until another location of the backups has its first one.
+    pub is_moving: bool,
     /// Number of WAL files that the primary has yet to archive. None if there are none, or if it has made no progress with
     /// them for ten minutes.
     pub backlog: Option<u32>,

@@ -163,8 +163,12 @@ impl Guard {
             Self::AllAnswer => roles.unseen.first().cloned().map(Wait::NoAnswer),
             Self::AllExist => {
                 let is_held = |pod: &str| {
-                    let set = pod.rsplit_once('-').map(|(set, _)| set);
-                    shard.pools.iter().any(|pool| set == Some(&pool.name) && awaits_primary(shard, pool))
+                    let Some((set, Ok(ordinal))) =
+                        pod.rsplit_once('-').map(|(set, ordinal)| (set, ordinal.parse()))
+                    else {
+                        return false;
+                    };
+                    shard.pools.iter().any(|pool| set == pool.set && is_held(shard, pool, ordinal))
                 };
                 shard.pod_names().into_iter().find(|pod| is_gone(pod) && !is_held(pod)).map(Wait::Terminating)
             }
@@ -232,15 +236,16 @@ fn unready(shard: &ShardState) -> Option<Wait> {
             Some(pod) if pod.terminating => Some(Wait::Terminating(pod.name.clone())),
             Some(pod) if pod.ready || (pod.serving && is_due(shard, pod)) => None,
             Some(pod) => Some(Wait::NotReady(pod.name.clone())),
-            None if awaits_primary(shard, pool) => None,
+            None if is_held(shard, pool, ordinal) => None,
             None => (!pool.is_orphaned()).then(|| Wait::NoPod { pool: pool.name.clone(), ordinal }),
         })
     })
 }
 
-/// True if a pool gets no new pods, because they would be readers without a primary.
-fn awaits_primary(shard: &ShardState, pool: &Pool) -> bool {
-    shard.has_readers && pool.is_read_only && !shard.roles.is_led()
+/// True if a missing pod is held back: as a reader without a primary, or until the backups allow it.
+fn is_held(shard: &ShardState, pool: &Pool, ordinal: i32) -> bool {
+    (shard.has_readers && pool.is_read_only && !shard.roles.is_led())
+        || (shard.defers_growth() && ordinal >= shard.existing(pool))
 }
 
 /// True if a pod must be replaced, or can be removed next.

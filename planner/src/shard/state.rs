@@ -224,6 +224,11 @@ impl ShardState {
             || self.pods.iter().any(|pod| pod.outdated.is_some() || pod.terminating || self.is_leaving(pod))
     }
 
+    /// True if pools get no further instances now. These could not catch up from the last backup, or would find none.
+    pub fn defers_growth(&self) -> bool {
+        self.roles.is_led() && (self.backups.is_urgent || self.backups.is_moving)
+    }
+
     /// True if all pools have their size, and all pods their template.
     pub(super) fn is_settled(&self) -> bool {
         !self.is_stale && !self.has_work() && self.pools.iter().all(|pool| pool.current == Some(pool.desired))

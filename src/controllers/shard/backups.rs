@@ -45,6 +45,7 @@ pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) -> Backups {
         restorable: known.repository.restorable(now).filter(|_| !is_moving(shard)),
         backlog: known.archive.backlog(now),
         is_urgent: known.repository.found.as_ref().is_some_and(|found| found.needs_backup()),
+        is_moving: is_moving(shard),
         requests: Vec::new(),
     });
     Backups { requests: requests(shard, cx), ..backups }

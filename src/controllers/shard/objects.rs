@@ -42,8 +42,7 @@ pub async fn apply(
     if backups::foreign_prefix(shard, cx).is_some() {
         wanted.hold_new_pods(|key| cx.objects.get(key));
     }
-    // A new instance could not catch up from the last backup, or would take over an empty repository.
-    if seen.state.roles.is_led() && (seen.state.backups.is_urgent || backups::is_moving(shard)) {
+    if seen.state.defers_growth() {
         wanted
             .hold_new_pods_of(|manifest| manifest.resource.kind == "StatefulSet", |key| cx.objects.get(key));
     }

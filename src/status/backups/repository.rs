@@ -19,7 +19,7 @@ pub fn problem(survey: &Survey, chain: Chain, is_moving: bool) -> Option<(Reason
         ),
         _ if is_moving || survey.is_former => (
             Reason::RepositoryMoving,
-            "The backups move to another location. It gets a backup once all instances are replaced. Until then, \
+            "The backups move to another location. It gets a backup once the primary uses it. Until then, \
              restores read the former one."
                 .to_owned(),
         ),

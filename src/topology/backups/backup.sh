@@ -24,10 +24,10 @@ if [[ -z $name ]]; then
         --annotation=job_id="$job" "$@" backup >log
     name=$(sed -n 's/.*new backup label = //p' log)
 fi
-# `verify` exits with 0 whatever it finds.
+# `verify` exits with 0 whatever it finds. It may report the backups that this one builds on apart.
 pgbackrest --set="$name" --output=text --verbose verify >verified
-if ! grep -q "backup: $name, status: valid" verified; then
-    echo "ERROR: backup $name cannot be read again: $(sed -n "s/.*backup: $name, //p" verified)"
+if ! grep -q "backup: $name, status: valid" verified || grep -q 'backup: .*status: invalid' verified; then
+    echo "ERROR: backup $name cannot be read again: $(sed -n -e '/status: valid/d' -e 's/^ *backup: //p' verified)"
     # Restores would prefer it to an older good one.
     pgbackrest --set="$name" --repo1-retention-archive=9999999 expire
     exit 1

@@ -131,6 +131,32 @@ mod tests {
     }
 
     #[test]
+    fn the_script_lists_runs_of_complete_files() {
+        let script = include_str!("survey.sh").split_once("with_status").unwrap().0;
+        let (sum, name) = ("a".repeat(40), |segment| WalFile { timeline: 1, segment: Some(segment) });
+        let suffixes = [
+            "-SUM.zst",
+            "-SUM",
+            "-SUM.zst.pgbackrest.tmp",
+            ".partial-SUM.zst",
+            ".00000028.backup",
+            "-SUM.gz",
+        ];
+        let files = (255..)
+            .zip(suffixes)
+            .map(|(at, suffix)| format!("17-1/x/{}{}", name(at), suffix.replace("SUM", &sum)));
+        let mut bash = std::process::Command::new("bash");
+        bash.args(["-c", &format!(r#"{script} printf '%s\n' "$@" | runs archived"#), "survey"]);
+        let output = bash.args(files).arg("17-1/00000002.history").output().unwrap().stdout;
+        let archived = Listing(str::from_utf8(&output).unwrap()).survey(name(0), false).archived;
+        let history = WalFile::history(2);
+        assert_eq!(
+            archived,
+            WalFiles([(name(255), name(256)), (name(260), name(260)), (history, history)].into())
+        );
+    }
+
+    #[test]
     fn only_a_complete_listing_of_the_own_database_offers_times() {
         let good = survey(0, 7, false);
         assert_eq!((good.chain(), good.space), (Chain::Whole, Some(Space { free: 50, archive: 6 })));

@@ -4,6 +4,8 @@ set -euo pipefail
 export PGBACKREST_CONFIG=/data/pgbackrest/pgbackrest.conf PGPASSFILE=/data/pgbackrest/pgbackrest.pgpass
 export PGBACKREST_STANZA=multigres PGBACKREST_LOG_LEVEL_FILE=off PGBACKREST_LOG_LEVEL_CONSOLE=off
 export PGBACKREST_LOG_LEVEL_STDERR=error LC_ALL=C TZ=UTC
+# The backup of a standby takes its lock here on the primary.
+export PGBACKREST_LOCK_PATH=/data/pgbackrest/server-lock
 
 # Prints the backups in one line. Their references would grow with the square of their number.
 backups() {

@@ -3,9 +3,10 @@
 # line says what it describes. The primary's files come first, because they move to the archive.
 export PGBACKREST_IO_TIMEOUT=15
 
-# Reads names of files, and prints the first and the last one of each run of consecutive segments or history file.
+# Reads names of files, and prints the first and the last one of each run of consecutive segments or history file. An
+# interrupted upload leaves a file with a further suffix, which does not count.
 runs() {
-    sed -nE 's/^(.*\/)?([0-9A-F]{24}|[0-9A-F]{8}\.history)(-.*)?$/\2/p' | sort -u | {
+    sed -nE 's/^(.*\/)?([0-9A-F]{24}|[0-9A-F]{8}\.history)(-[0-9a-f]{40}(\.[a-z0-9]+)?)?$/\2/p' | sort -u | {
         first='' last='' next=''
         while read -r name; do
             if [[ $name != "$next" ]]; then

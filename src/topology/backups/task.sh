@@ -7,7 +7,7 @@ shift 3
 mkdir -p "$directory" && cd "$directory" || exit
 
 # After a restart of the container, another process may have the number.
-is_running() { read -r pid <pid && grep -qaF "$directory" "/proc/$pid/cmdline"; } 2>/dev/null
+is_running() { read -r pid <process && grep -qaF "$directory" "/proc/$pid/cmdline"; } 2>/dev/null
 
 supervise() {
     # The operator takes a run for dead after a silence, so it must be.
@@ -32,7 +32,7 @@ if [[ $verb == start ]]; then
     # The run gets a process group of its own, which the signals for the session do not reach.
     set -m
     supervise "${@:2}" </dev/null >/dev/null 2>&1 &
-    echo "$!" >pid
+    echo "$!" >process
     disown
 fi
 if is_running; then

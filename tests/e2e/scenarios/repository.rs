@@ -162,7 +162,12 @@ pub async fn alone(bench: &mut Bench, manifest: Manifest) -> anyhow::Result<Clus
 pub fn in_a_bucket(name: &'static str) -> Manifest {
     let manifest = new_database(name, ("replica: {replicas: 1}", "replica: {replicas: 2}"));
     let text = manifest.text.replace("        pools:\n", &format!("        {STAYS}\n        pools:\n"));
-    Manifest { text, ..manifest }
+    // The tests ask the poolers through it.
+    let admin = include_str!("../../samples/two-cells.yaml")
+        .lines()
+        .find(|line| line.starts_with("  admin:"))
+        .unwrap();
+    Manifest { text: text.replace("  admin: {managed: false}", admin), ..manifest }
 }
 
 /// A cluster with three instances, and backups on a volume.

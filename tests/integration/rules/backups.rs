@@ -263,7 +263,7 @@ pub const REQUESTED: &[Case] = &[
         &[(
             "Forbidden",
             "spec.database",
-            "backup \"running\" of \"full\" has been running since 2026-01-02T03:04:05Z, and another one would abort it",
+            "backup \"running\" of \"full\" has been running since 2026-01-02T03:04:05Z",
         )],
     ),
     ("B07", |_| {}, &[]),

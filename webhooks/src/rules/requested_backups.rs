@@ -100,7 +100,7 @@ fn templates(cluster: &MultigresCluster) -> &[DatabaseTemplate] {
 }
 
 rule!(
-    /// A database has one backup at a time: a second one would abort the first.
+    /// A database has one backup at a time.
     B02 = multigres_backup: none_runs
 );
 
@@ -117,7 +117,7 @@ fn none_runs(cx: &BackupContext<'_>, report: &mut Reporter<'_>) {
     };
     if let Some((Time(since), name)) = backups.iter().find_map(|backup| since(backup)) {
         let message = format!(
-            "backup {} of {} has been running since {since}, and another one would abort it; wait until it is complete",
+            "backup {} of {} has been running since {since}; wait until it is complete",
             quote(&name),
             quote(&spec.database)
         );

@@ -155,3 +155,18 @@ fn an_urgent_backup_comes_first() {
         assert_eq!(outcomes, expected);
     }
 }
+
+#[test]
+fn instances_that_wait_for_a_move_of_the_backups_do_not_delay_it() {
+    let mut shard = shard_of(&[("a", 3)]);
+    shard.lead("a-0");
+    shard.pools[0].desired = 4;
+    let may = |shard: &ShardState| {
+        [Purpose::Replace, Purpose::Restart].map(|why| may_go(shard, "a-1", why).is_ok())
+    };
+    assert_eq!(may(&shard), [false, false]);
+    shard.backups.is_moving = true;
+    assert_eq!(may(&shard), [true, true]);
+    shard.pools[0].current = Some(4);
+    assert_eq!(may(&shard), [false, false]);
+}

@@ -46,6 +46,8 @@ pub struct KnownBackups {
     pub expiry_failed: Option<Moment>,
     /// Time since which changes to the pods have been waiting.
     held_up: Option<Moment>,
+    /// Time since which restores in other namespaces have delayed the retention.
+    pub far_readers: Option<Timestamp>,
     /// Time of the last failure.
     pub failed: Option<Timestamp>,
     /// The last job that was repeated, and how often this happened.

@@ -13,6 +13,8 @@ use crate::observe::{JobRun, ObjectKey};
 /// Longest time for which the retention waits for a Job. Its pod may never start, or nobody may correct a failed
 /// restore, and the archive would grow until its volume is full.
 const JOB_TIMEOUT: SignedDuration = SignedDuration::from_hours(24);
+/// Longest time for which it waits for other namespaces, which could keep the backups forever.
+const FAR_TIMEOUT: SignedDuration = SignedDuration::from_hours(72);
 
 /// True while a Job reads the backups of a shard, or a restore has failed and may be tried again.
 pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
@@ -22,14 +24,24 @@ pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
     };
     let now = cx.clock.now().0;
     let restores = |other: &MultiShard| {
-        // Another namespace must not keep the backups forever.
-        let copies = other.namespace() == shard.namespace()
-            && other.status.as_ref().is_some_and(|status| !status.copies.is_empty());
+        let copies = other.status.as_ref().is_some_and(|status| !status.copies.is_empty());
         job(other, other.spec.names().restore())
             .is_some_and(|job| may_read(job, now) || (copies && job.ended.is_none()))
     };
-    job(shard, shard.spec.names().drill()).is_some_and(|job| job.ended.is_none() && may_read(job, now))
-        || cx.stores.shards.state().iter().any(|other| is_restored_from(other, shard) && restores(other))
+    let readers = cx
+        .stores
+        .shards
+        .state()
+        .into_iter()
+        .filter(|other| is_restored_from(other, shard) && restores(other));
+    let (near, far): (Vec<_>, Vec<_>) = readers.partition(|other| other.namespace() == shard.namespace());
+    let awaited = cx.shards.backups.known(shard.uid_str(), |known| {
+        known.far_readers = (!far.is_empty()).then(|| known.far_readers.unwrap_or(now));
+        known.far_readers
+    });
+    !near.is_empty()
+        || awaited.is_some_and(|since| now.duration_since(since) < FAR_TIMEOUT)
+        || job(shard, shard.spec.names().drill()).is_some_and(|job| job.ended.is_none() && may_read(job, now))
 }
 
 /// True if a shard is restored from a backup of the source.

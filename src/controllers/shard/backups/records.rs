@@ -8,6 +8,7 @@ use kube::api::{Api, Patch, PatchParams};
 use kube::runtime::reflector::ObjectRef;
 use kube::{Client, Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
+use multigres_crds::labels;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, ShardBackup, Truth};
 use multigres_planner::backup::part::ShardId;
 use multigres_planner::shard::BackupWait;
@@ -125,11 +126,18 @@ pub fn key(shard: &MultiShard) -> ShardId {
     ShardId { table_group: shard.spec.table_group.clone(), shard: shard.spec.shard.clone() }
 }
 
-/// True if a MultigresBackup requests a backup of the shard's database.
+/// The labels that limit one of the operator's MultigresBackups to a shard.
+pub fn place(shard: &MultiShard) -> [(&'static str, &String); 2] {
+    [(labels::TABLE_GROUP, &shard.spec.table_group), (labels::SHARD, &shard.spec.shard)]
+}
+
+/// True if a MultigresBackup requests a backup of the shard.
 pub fn is_about(record: &MultigresBackup, shard: &MultiShard) -> bool {
+    let fits = |(label, own): (&str, &String)| record.labels().get(label).is_none_or(|value| value == own);
     record.namespace() == shard.namespace()
         && record.spec.cluster == shard.spec.cluster
         && record.spec.database == shard.spec.database
+        && (record.spec.schedule.is_none() || place(shard).into_iter().all(fits))
 }
 
 /// The shards that a MultigresBackup covers.

@@ -10,7 +10,7 @@ use multigres_crds::v1alpha1::{
 };
 use multigres_planner::Reason;
 use multigres_planner::backup::StoredBackup;
-use multigres_planner::backup::survey::{Chain, Survey};
+use multigres_planner::backup::survey::Survey;
 use multigres_planner::shard::BackupRequest;
 
 use super::schedules::{schedules, time};
@@ -70,8 +70,9 @@ pub fn report(
             failure,
         )
     });
-    let has_arrived = is_current
-        && found.as_ref().is_some_and(|found| !found.survey.is_former && found.chain == Chain::Whole);
+    let base = found.as_ref().and_then(|found| found.base()).filter(|_| is_current && requests.is_empty());
+    // A later failure may be that of its verification.
+    let has_arrived = base.is_some_and(|base| status.last_failed < Some(time(base.ended)));
     let is_leaving = is_moving(shard) && !has_arrived;
     // Restores read the former location until then.
     if let Some(found) = found.as_ref().filter(|found| found.survey.is_former == is_leaving) {

@@ -7,8 +7,8 @@ use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{BackupType, MultiShard, RecoverableRange};
 use multigres_planner::Moment;
-use multigres_planner::backup::Expiry;
 use multigres_planner::backup::survey::{Chain, Fault, Survey};
+use multigres_planner::backup::{Expiry, StoredBackup};
 use multigres_planner::shard::{BackupTask, ShardState};
 use tokio::time::timeout;
 
@@ -55,6 +55,12 @@ impl Found {
         Arc::new(Self { chain: survey.chain(), ranges: survey.ranges(occasion.grows), survey, occasion, at })
     }
 
+    /// The backup that a new instance copies, if the archive leads from it to the present.
+    pub fn base(&self) -> Option<&StoredBackup> {
+        let open = self.ranges.last().filter(|range| range.until.is_none())?;
+        self.survey.backups.iter().rfind(|backup| backup.complete && backup.ended >= open.from.0)
+    }
+
     /// True if only a new backup makes the newest commits restorable.
     pub fn needs_backup(&self) -> bool {
         let is_unusable = matches!(self.survey.fault, Some(Fault::Unusable(_)));
@@ -79,7 +85,7 @@ pub struct Repository {
 }
 
 impl Repository {
-    /// Notes that a backup was taken.
+    /// Notes that a backup has ended.
     pub fn note_change(&mut self) {
         self.occasion.changes += 1;
     }
@@ -119,7 +125,9 @@ impl Repository {
             _ if !found.survey.backups.iter().any(|backup| backup.complete) => {
                 Err("no backup of its shard is complete".to_owned())
             }
-            _ if found.chain != Chain::Whole => Err("the WAL archive of its shard has a gap".to_owned()),
+            _ if found.base().is_none() => {
+                Err("the WAL archive of its shard does not reach the present".to_owned())
+            }
             _ => Ok(()),
         })
     }
@@ -139,6 +147,11 @@ impl Repository {
         (self.running, self.tried) = (Arc::downgrade(&running), Some((self.occasion.clone(), now)));
         self.began.get_or_insert(now);
         Some(running)
+    }
+
+    /// The interval counts from here, so that there is time to act on the result of a slow survey.
+    fn end(&mut self, found: Arc<Found>) {
+        (self.tried, self.found) = (Some((found.occasion.clone(), found.at)), Some(found));
     }
 }
 
@@ -161,8 +174,8 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
     let (uid, backups) = (shard.uid_str().to_owned(), cx.shards.backups.clone());
     let is_awaited = cx.shards.with(shard, |known| known.planner.needs_backup(state.now));
     let begun = backups.known(&uid, |known| {
-        // An expiry would look like a gap.
-        let is_free = known.task() != Some(BackupTask::Other);
+        // An expiry would look like a gap, and a backup closes one only after its verification.
+        let is_free = known.task().is_none_or(|task| task != BackupTask::Other && !state.backups.is_urgent);
         let running = is_free.then(|| known.repository.begin(is_awaited, state.now))??;
         Some((running, known.repository.occasion.clone(), known.repository.found.clone()))
     });
@@ -185,7 +198,7 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
         match survey {
             Ok(Ok(survey)) => {
                 let found = Found::new(survey, occasion, clock.moment());
-                backups.known(&uid, |known| known.repository.found = Some(found));
+                backups.known(&uid, |known| known.repository.end(found));
                 drop(running);
                 waker.wake(reference);
             }
@@ -203,11 +216,7 @@ pub async fn close_gap(shard: &MultiShard, cx: &Context, state: &ShardState, fou
         known.repository.requested.take_if(|_| found.chain == Chain::Whole);
         (known.repository.requested, known.archive.fails())
     });
-    // Each instance first checks that the new location has no repository.
-    let has_pods = state.pools.iter().all(|pool| {
-        i32::try_from(state.pods_of(pool).filter(|pod| pod.running).count()) == Ok(state.existing(pool))
-    });
-    let has_moved = is_moving(shard) && !found.survey.is_former && has_pods && !state.has_work();
+    let has_moved = is_moving(shard) && !found.survey.is_former;
     let can_succeed = if is_new { has_moved } else { !archive_fails };
     if found.needs_backup() && can_succeed && state.now.is_due(requested, INTERVAL) {
         // An incremental backup is quick, and displaces no full one. If it has failed, its base may be damaged.
@@ -220,8 +229,6 @@ pub async fn close_gap(shard: &MultiShard, cx: &Context, state: &ShardState, fou
 
 #[cfg(test)]
 mod tests {
-    use multigres_planner::backup::StoredBackup;
-
     use super::*;
 
     fn minute(minute: u64) -> Moment {
@@ -230,10 +237,11 @@ mod tests {
 
     fn surveyed() -> Repository {
         let mut repository = Repository::default();
+        repository.occasion.grows = true;
         repository.begin(false, minute(0)).unwrap();
         let backups = vec![StoredBackup { complete: true, ..StoredBackup::default() }];
         repository.found =
-            Some(Found::new(Survey { backups, ..Survey::default() }, Occasion::default(), minute(0)));
+            Some(Found::new(Survey { backups, ..Survey::default() }, repository.occasion.clone(), minute(0)));
         repository
     }
 
@@ -255,5 +263,7 @@ mod tests {
         assert!(repository.begin(true, minute(10)).is_none() && repository.current().is_none());
         drop(running);
         assert!(repository.begin(false, minute(10)).is_some());
+        repository.end(Found::new(Survey::default(), repository.occasion.clone(), minute(20)));
+        assert!(repository.begin(true, minute(20)).is_none() && repository.current().is_some());
     }
 }

@@ -16,7 +16,7 @@ use multigres_crds::v1alpha1::{
 use multigres_crds::{labels, names};
 use multigres_planner::backup::{due, next, obsolete};
 
-use super::records::{Records, in_words, is_about, key, of_database};
+use super::records::{Records, in_words, is_about, key, of_database, place};
 use crate::api_error;
 use crate::apply::post_params;
 use crate::controllers::context::Context;
@@ -45,10 +45,10 @@ pub async fn follow(shard: &MultiShard, cx: &Context, expected: Option<Timestamp
             for record in open() {
                 overtake(cx, record, now).await;
             }
-            let spec = MultigresBackupSpec { type_: schedule.type_, ..MultigresBackupSpec::default() };
-            if let Err(error) =
-                create(shard, cx, &schedule.name, &run.at.strftime("%Y%m%d%H%M").to_string(), spec).await
-            {
+            let minute = run.at.strftime("%Y%m%d%H%M").to_string();
+            let name =
+                names::scheduled_backup(&shard.spec.cluster, &shard.spec.database, &schedule.name, &minute);
+            if let Err(error) = create(cx, &new_record(shard, name, &schedule.name, schedule.type_)).await {
                 tracing::warn!(schedule = schedule.name, "no backup is made: {}", api_error::message(&error));
                 // The run stays due, so it is tried again at the next reconciliation.
                 return expected;
@@ -60,16 +60,15 @@ pub async fn follow(shard: &MultiShard, cx: &Context, expected: Option<Timestamp
     next(&schedules, now)
 }
 
-/// Creates a MultigresBackup after a gap. Returns true if it exists.
+/// Creates a MultigresBackup after a gap. It is only for this shard, so that it displaces no backup of another one.
+/// Returns true if it exists.
 pub async fn request_for_gap(shard: &MultiShard, cx: &Context, type_: BackupType, is_new: bool) -> bool {
-    let spec = MultigresBackupSpec {
-        type_,
-        new_repository: is_new.then_some(true),
-        ..MultigresBackupSpec::default()
-    };
-    let second = cx.clock.now().0.strftime("%Y%m%d%H%M%S").to_string();
+    let name = format!("{}-gap-{}", shard.name_any(), cx.clock.now().0.strftime("%Y%m%d%H%M%S"));
+    let mut record = new_record(shard, name, "gap", type_);
+    record.spec.new_repository = is_new.then_some(true);
+    record.labels_mut().extend(place(shard).map(|(label, value)| (label.to_owned(), value.clone())));
     prune(cx, &records(shard, cx)).await;
-    let created = create(shard, cx, "gap", &second, spec).await;
+    let created = create(cx, &record).await;
     created
         .inspect_err(|error| tracing::warn!("no backup is made after a gap: {}", api_error::message(error)))
         .is_ok()
@@ -110,18 +109,11 @@ pub fn records(shard: &MultiShard, cx: &Context) -> Vec<Arc<MultigresBackup>> {
     cx.stores.backups.state().into_iter().filter(|record| is_about(record, shard)).collect()
 }
 
-/// Creates the MultigresBackup of a run. Its name depends only on the run, so it is created only once.
-async fn create(
-    shard: &MultiShard,
-    cx: &Context,
-    schedule: &str,
-    at: &str,
-    spec: MultigresBackupSpec,
-) -> kube::Result<()> {
+fn new_record(shard: &MultiShard, name: String, schedule: &str, type_: BackupType) -> MultigresBackup {
     let (cluster, database) = (&shard.spec.cluster, &shard.spec.database);
-    let record = MultigresBackup {
+    MultigresBackup {
         metadata: ObjectMeta {
-            name: Some(names::scheduled_backup(cluster, database, schedule, at)),
+            name: Some(name),
             namespace: shard.namespace(),
             labels: Some(labels::of_scheduled_backup(cluster, database, schedule)),
             ..ObjectMeta::default()
@@ -129,13 +121,18 @@ async fn create(
         spec: MultigresBackupSpec {
             cluster: cluster.clone(),
             database: database.clone(),
+            type_,
             schedule: Some(schedule.to_owned()),
-            ..spec
+            ..MultigresBackupSpec::default()
         },
         status: None,
-    };
-    let api: Api<MultigresBackup> = Api::namespaced(cx.client.clone(), shard.namespace_str());
-    match api.create(&post_params(), &record).await {
+    }
+}
+
+/// Creates a MultigresBackup. The name of a run's depends only on the run, so it is created only once.
+async fn create(cx: &Context, record: &MultigresBackup) -> kube::Result<()> {
+    let api: Api<MultigresBackup> = Api::namespaced(cx.client.clone(), record.namespace_str());
+    match api.create(&post_params(), record).await {
         Ok(_) => {
             tracing::info!(record = record.name_any(), "a backup is due");
             cx.metrics.wrote("MultigresBackup", "create");

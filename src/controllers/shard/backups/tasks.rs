@@ -11,7 +11,7 @@ use kube::Resource;
 use kube::runtime::events::EventType;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{MultiShardSpec, MultigresBackup, ShardBackup};
+use multigres_crds::v1alpha1::{MultiShardSpec, MultigresBackup, ShardBackup, Truth};
 use multigres_planner::backup::limit::is_overdue;
 use multigres_planner::backup::part::{self, Attempt, ShardId};
 use tokio::time::sleep;
@@ -141,14 +141,17 @@ impl TaskContext {
         loop {
             sleep(LOOK_INTERVAL).await;
             let (roles, now) = (self.topology.roles(&self.global, &self.shard).await, clock.moment());
-            if roles.is_led() {
+            // Busy poolers may not prove that writes are served.
+            let is_led = roles.is_led()
+                || (roles.primary.is_some() && roles.term.is_some() && roles.serving_writes != Truth::False);
+            if is_led {
                 led = now;
             } else if now.since(led) < UNLED {
                 continue;
             }
             let record = self.records.stores.backups.get(&order.reference);
             let mut attempt = order.attempt(part, roles.term);
-            if !roles.is_led() || record.is_none_or(|record| record.uid_str() != order.uid) {
+            if !is_led || record.is_none_or(|record| record.uid_str() != order.uid) {
                 "cancelled".clone_into(&mut attempt.attempt);
             }
             match self.topology.look_at_backup(&self.global, &attempt).await {
@@ -218,7 +221,10 @@ impl TaskContext {
         if self.write(order, |parts| self.change(parts, failed)).await.is_none() {
             return;
         }
-        self.backups.known(&self.uid, |known| known.failed = Some(now));
+        self.backups.known(&self.uid, |known| {
+            known.failed = Some(now);
+            known.repository.note_change();
+        });
         let note = format!("The backup for MultigresBackup {} failed: {why}", order.reference.name);
         let record = order.record.object_ref(&());
         self.events.with(EventType::Warning, &self.about, record, EventReason::BackupFailed, note).await;
