@@ -740,6 +740,13 @@ spec:
                     description: Number of backups that are kept.
                     nullable: true
                     properties:
+                      days:
+                        description: Days to which restores reach back at least. More than `full` backups are kept if this needs them.
+                        format: int32
+                        maximum: 9999.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
                       differential:
                         description: "Differential backups. Default: 1."
                         format: int32
@@ -764,7 +771,7 @@ spec:
                         maxLength: 63
                         type: string
                       caSecretRef:
-                        description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`, for restores and drills."
+                        description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
                         nullable: true
                         properties:
                           name:
@@ -793,6 +800,10 @@ spec:
                         minLength: 1
                         nullable: true
                         type: string
+                      insecureSkipVerify:
+                        description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                        nullable: true
+                        type: boolean
                       keyPrefix:
                         description: Prefix of all keys, without leading or trailing `/`.
                         maxLength: 200
@@ -1698,6 +1709,12 @@ spec:
                 description: The databases, and the settings that they share.
                 nullable: true
                 properties:
+                  backupVolumeSize:
+                    description: |-
+                      Size of each shard's backup volume, in databases without `backup.filesystem` or `backup.s3`. It may grow, never
+                      shrink. Default: 10Gi. A new cluster gets more if its largest data volume and its retention need it.
+                    nullable: true
+                    x-kubernetes-int-or-string: true
                   defaultDatabase:
                     description: |-
                       The database that the gateways of the cells serve, if its table group `default` has one shard. Every other
@@ -1848,6 +1865,13 @@ spec:
                                   description: Number of backups that are kept.
                                   nullable: true
                                   properties:
+                                    days:
+                                      description: Days to which restores reach back at least. More than `full` backups are kept if this needs them.
+                                      format: int32
+                                      maximum: 9999.0
+                                      minimum: 1.0
+                                      nullable: true
+                                      type: integer
                                     differential:
                                       description: "Differential backups. Default: 1."
                                       format: int32
@@ -1872,7 +1896,7 @@ spec:
                                       maxLength: 63
                                       type: string
                                     caSecretRef:
-                                      description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`, for restores and drills."
+                                      description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
                                       nullable: true
                                       properties:
                                         name:
@@ -1901,6 +1925,10 @@ spec:
                                       minLength: 1
                                       nullable: true
                                       type: string
+                                    insecureSkipVerify:
+                                      description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                                      nullable: true
+                                      type: boolean
                                     keyPrefix:
                                       description: Prefix of all keys, without leading or trailing `/`.
                                       maxLength: 200
@@ -3661,7 +3689,7 @@ spec:
                                           maxLength: 63
                                           type: string
                                         caSecretRef:
-                                          description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`, for restores and drills."
+                                          description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
                                           nullable: true
                                           properties:
                                             name:
@@ -3690,6 +3718,10 @@ spec:
                                           minLength: 1
                                           nullable: true
                                           type: string
+                                        insecureSkipVerify:
+                                          description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                                          nullable: true
+                                          type: boolean
                                         keyPrefix:
                                           description: Prefix of all keys, without leading or trailing `/`.
                                           maxLength: 200
@@ -6311,7 +6343,7 @@ spec:
                           minimum: 0.0
                           type: integer
                         earliestRecoverable:
-                          description: The earliest moment to which the data can be restored.
+                          description: Start of the range in `recoverable` that reaches the present. Absent if there is none.
                           format: date-time
                           nullable: true
                           type: string
@@ -6366,6 +6398,25 @@ spec:
                           format: date-time
                           nullable: true
                           type: string
+                        recoverable:
+                          description: The times to which the data can be restored, oldest first. The WAL archive has gaps between them.
+                          items:
+                            description: Times without a gap in the WAL archive. Both ends can be restored.
+                            properties:
+                              from:
+                                description: The first time.
+                                format: date-time
+                                type: string
+                              until:
+                                description: The last time. Absent while the range grows, because WAL is archived.
+                                format: date-time
+                                nullable: true
+                                type: string
+                            required:
+                            - from
+                            type: object
+                          maxItems: 100
+                          type: array
                       type: object
                     desiredInstances:
                       description: Number of instances that the spec asks for, over all shards.
@@ -6583,6 +6634,10 @@ spec:
                 description: "Takes the backup from the primary, even if a standby could take it. Default: false."
                 nullable: true
                 type: boolean
+              newRepository:
+                description: "Starts a new repository for each shard that has lost its own. An existing one is kept. Default: false."
+                nullable: true
+                type: boolean
               reclaimPolicy:
                 description: |-
                   Treatment of the backup's data when this object is deleted. `Retain` keeps it until the retention removes
@@ -6699,6 +6754,41 @@ spec:
                       description: The pod that the backup is taken from.
                       nullable: true
                       type: string
+                    progress:
+                      description: Progress of the running backup.
+                      nullable: true
+                      properties:
+                        bytes:
+                          description: Bytes of the database that are done.
+                          format: int64
+                          minimum: 0.0
+                          type: integer
+                        bytesPerSecond:
+                          description: Average rate of this attempt.
+                          format: int64
+                          minimum: 0.0
+                          type: integer
+                        secondsLeft:
+                          description: Time that the rest takes at this rate. Absent until something is copied.
+                          format: int64
+                          minimum: 0.0
+                          nullable: true
+                          type: integer
+                        time:
+                          description: Time of the observation.
+                          format: date-time
+                          type: string
+                        totalBytes:
+                          description: Size of the database, in bytes.
+                          format: int64
+                          minimum: 0.0
+                          type: integer
+                      required:
+                      - bytes
+                      - bytesPerSecond
+                      - time
+                      - totalBytes
+                      type: object
                     shard:
                       description: Key range of the shard.
                       type: string
@@ -6721,7 +6811,7 @@ spec:
                       description: Name of the table group.
                       type: string
                     verified:
-                      description: True once every file of the backup was read again. Multigres v0.1.0 does not report the result, but a drill does.
+                      description: True once every file of the backup was read again, and had its checksum.
                       type: boolean
                   required:
                   - shard
@@ -11344,6 +11434,13 @@ spec:
                     description: Number of backups that are kept.
                     nullable: true
                     properties:
+                      days:
+                        description: Days to which restores reach back at least. More than `full` backups are kept if this needs them.
+                        format: int32
+                        maximum: 9999.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
                       differential:
                         description: "Differential backups. Default: 1."
                         format: int32
@@ -11368,7 +11465,7 @@ spec:
                         maxLength: 63
                         type: string
                       caSecretRef:
-                        description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`, for restores and drills."
+                        description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
                         nullable: true
                         properties:
                           name:
@@ -11397,6 +11494,10 @@ spec:
                         minLength: 1
                         nullable: true
                         type: string
+                      insecureSkipVerify:
+                        description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                        nullable: true
+                        type: boolean
                       keyPrefix:
                         description: Prefix of all keys, without leading or trailing `/`.
                         maxLength: 200
@@ -12814,7 +12915,7 @@ spec:
                             maxLength: 63
                             type: string
                           caSecretRef:
-                            description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`, for restores and drills."
+                            description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
                             nullable: true
                             properties:
                               name:
@@ -12843,6 +12944,10 @@ spec:
                             minLength: 1
                             nullable: true
                             type: string
+                          insecureSkipVerify:
+                            description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                            nullable: true
+                            type: boolean
                           keyPrefix:
                             description: Prefix of all keys, without leading or trailing `/`.
                             maxLength: 200
@@ -12962,7 +13067,7 @@ spec:
                     minimum: 0.0
                     type: integer
                   earliestRecoverable:
-                    description: The earliest moment to which the data can be restored.
+                    description: Start of the range in `recoverable` that reaches the present. Absent if there is none.
                     format: date-time
                     nullable: true
                     type: string
@@ -13017,6 +13122,25 @@ spec:
                     format: date-time
                     nullable: true
                     type: string
+                  recoverable:
+                    description: The times to which the data can be restored, oldest first. The WAL archive has gaps between them.
+                    items:
+                      description: Times without a gap in the WAL archive. Both ends can be restored.
+                      properties:
+                        from:
+                          description: The first time.
+                          format: date-time
+                          type: string
+                        until:
+                          description: The last time. Absent while the range grows, because WAL is archived.
+                          format: date-time
+                          nullable: true
+                          type: string
+                      required:
+                      - from
+                      type: object
+                    maxItems: 100
+                    type: array
                 type: object
               bucketCredentials:
                 description: The Secret with the credentials of the bucket with the backups.
@@ -13075,6 +13199,43 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              copies:
+                additionalProperties:
+                  description: Progress of a backup, of a restore, or of the first copy of an instance.
+                  properties:
+                    bytes:
+                      description: Bytes of the database that are done.
+                      format: int64
+                      minimum: 0.0
+                      type: integer
+                    bytesPerSecond:
+                      description: Average rate of this attempt.
+                      format: int64
+                      minimum: 0.0
+                      type: integer
+                    secondsLeft:
+                      description: Time that the rest takes at this rate. Absent until something is copied.
+                      format: int64
+                      minimum: 0.0
+                      nullable: true
+                      type: integer
+                    time:
+                      description: Time of the observation.
+                      format: date-time
+                      type: string
+                    totalBytes:
+                      description: Size of the database, in bytes.
+                      format: int64
+                      minimum: 0.0
+                      type: integer
+                  required:
+                  - bytes
+                  - bytesPerSecond
+                  - time
+                  - totalBytes
+                  type: object
+                description: "The pods that copy a backup to their volume, by name: new instances, and that of a restore."
+                type: object
               desiredInstances:
                 description: Number of instances that the spec asks for.
                 format: int32
@@ -13148,6 +13309,85 @@ spec:
                 format: int32
                 minimum: 0.0
                 type: integer
+              repository:
+                description: The location of these backups. While the repository moves, it is the former one, until the new one has a backup.
+                nullable: true
+                properties:
+                  claim:
+                    description: The backup volume of the source's shard.
+                    nullable: true
+                    properties:
+                      name:
+                        description: Name of the volume claim, in the same namespace.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      path:
+                        description: "Directory of the repository on the volume. Default: the volume itself."
+                        maxLength: 512
+                        minLength: 1
+                        nullable: true
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  s3:
+                    description: An S3 bucket, with the settings of `backup.s3` of the source cluster.
+                    nullable: true
+                    properties:
+                      bucket:
+                        description: Name of the bucket.
+                        maxLength: 63
+                        type: string
+                      caSecretRef:
+                        description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
+                        nullable: true
+                        properties:
+                          name:
+                            description: Name of the object.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      credentialsSecretRef:
+                        description: "Secret with keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. Default: the identity of the pod."
+                        nullable: true
+                        properties:
+                          name:
+                            description: Name of the object.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      endpoint:
+                        description: "URL of an S3-compatible service, without a path. Default: AWS."
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      insecureSkipVerify:
+                        description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                        nullable: true
+                        type: boolean
+                      keyPrefix:
+                        description: Prefix of all keys, without leading or trailing `/`.
+                        maxLength: 200
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      region:
+                        description: Region of the bucket.
+                        maxLength: 63
+                        type: string
+                    required:
+                    - bucket
+                    - region
+                    type: object
+                type: object
               roles:
                 description: Roles for applications and for the PostgreSQL exporter that can log in.
                 items:
@@ -13413,6 +13653,12 @@ rules:
   - pods/eviction
   verbs:
   - create
+- apiGroups:
+  - ""
+  resources:
+  - pods/log
+  verbs:
+  - get
 - apiGroups:
   - events.k8s.io
   resources:

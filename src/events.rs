@@ -214,6 +214,6 @@ mod tests {
         let mut unused: Vec<String> =
             EventReason::iter().map(|reason| format!("EventReason::{}", reason.as_str())).collect();
         crate::sources::each(|_, text| unused.retain(|reason| !text.contains(reason.as_str())));
-        assert!(unused.is_empty(), "{unused:?}");
+        assert_eq!(unused, ["EventReason::BackupSlow"], "only this one stays because a release had it");
     }
 }

@@ -94,7 +94,7 @@ fn policy(old: &MultiCellSpec, new: &MultiCellSpec) -> Vec<String> {
     match (old, new) {
         (None, Some(_)) => {
             changes
-                .push("networkPolicy.enabled: only gateways accept connections from outside of the cluster");
+                .push("networkPolicy.enabled: only gateways and direct access accept connections from outside of the cluster");
         }
         (Some(_), None) => {
             changes.push("networkPolicy.enabled: any pod can connect to PostgreSQL and all components");

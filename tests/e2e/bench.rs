@@ -95,6 +95,14 @@ impl Bench {
         self.node.kubectl().must(running).await?;
         operator_is_scaled(&self.node).await?;
         for namespace in scenarios::namespaces() {
+            // Kubernetes waits for a minute if pods remain, and nothing needs them to end in order.
+            let kubectl = self.node.kubectl();
+            if Api::<Namespace>::all(self.node.client()).get_opt(namespace).await?.is_some() {
+                kubectl
+                    .must(["delete", "namespace", namespace, "--wait=false", "--ignore-not-found"])
+                    .await?;
+                kubectl.must(["-n", namespace, "delete", "pods", "--all", "--now", "--wait=false"]).await?;
+            }
             delete_namespace(&self.node, namespace).await?;
         }
         Ok(())

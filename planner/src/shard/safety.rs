@@ -163,12 +163,8 @@ impl Guard {
             Self::AllAnswer => roles.unseen.first().cloned().map(Wait::NoAnswer),
             Self::AllExist => {
                 let is_held = |pod: &str| {
-                    let Some((set, Ok(ordinal))) =
-                        pod.rsplit_once('-').map(|(set, ordinal)| (set, ordinal.parse()))
-                    else {
-                        return false;
-                    };
-                    shard.pools.iter().any(|pool| set == pool.set && is_held(shard, pool, ordinal))
+                    let set = pod.rsplit_once('-').map(|(set, _)| set);
+                    shard.pools.iter().any(|pool| set == Some(&pool.set) && awaits_primary(shard, pool))
                 };
                 shard.pod_names().into_iter().find(|pod| is_gone(pod) && !is_held(pod)).map(Wait::Terminating)
             }
@@ -232,20 +228,19 @@ fn unready(shard: &ShardState) -> Option<Wait> {
         if pool.awaits_stateful_set() && shard.pods_of(pool).next().is_some() {
             return Some(Wait::NoStatefulSet(pool.name.clone()));
         }
-        (0..shard.existing(pool).max(pool.desired)).find_map(|ordinal| match shard.pod(pool, ordinal) {
+        (0..shard.replicas(pool)).find_map(|ordinal| match shard.pod(pool, ordinal) {
             Some(pod) if pod.terminating => Some(Wait::Terminating(pod.name.clone())),
             Some(pod) if pod.ready || (pod.serving && is_due(shard, pod)) => None,
             Some(pod) => Some(Wait::NotReady(pod.name.clone())),
-            None if is_held(shard, pool, ordinal) => None,
+            None if awaits_primary(shard, pool) => None,
             None => (!pool.is_orphaned()).then(|| Wait::NoPod { pool: pool.name.clone(), ordinal }),
         })
     })
 }
 
-/// True if a missing pod is held back: as a reader without a primary, or until the backups allow it.
-fn is_held(shard: &ShardState, pool: &Pool, ordinal: i32) -> bool {
-    (shard.has_readers && pool.is_read_only && !shard.roles.is_led())
-        || (shard.defers_growth() && ordinal >= shard.existing(pool))
+/// True if a pool gets no new pods, because they would be readers without a primary.
+fn awaits_primary(shard: &ShardState, pool: &Pool) -> bool {
+    shard.has_readers && pool.is_read_only && !shard.roles.is_led()
 }
 
 /// True if a pod must be replaced, or can be removed next.

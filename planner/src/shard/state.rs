@@ -190,11 +190,16 @@ impl ShardState {
         pool.current.unwrap_or_else(highest)
     }
 
+    /// Number of instances of a pool that exist or are created now.
+    pub(super) fn replicas(&self, pool: &Pool) -> i32 {
+        self.existing(pool).max(if self.defers_growth(pool) { 0 } else { pool.desired })
+    }
+
     /// Number of instances that exist or are wanted.
     pub fn expected(&self) -> i32 {
         let of_pool = |pool: &Pool| {
             let pods = i32::try_from(self.pods_of(pool).count()).unwrap_or(i32::MAX);
-            if pool.is_orphaned() { pods } else { self.existing(pool).max(pool.desired).max(pods) }
+            if pool.is_orphaned() { pods } else { self.replicas(pool).max(pods) }
         };
         self.pools.iter().map(of_pool).sum()
     }
@@ -202,9 +207,8 @@ impl ShardState {
     /// Names of all pods that exist or are wanted.
     pub fn pod_names(&self) -> BTreeSet<String> {
         let with_stateful_set = self.pools.iter().filter(|pool| !pool.is_orphaned());
-        let wanted = with_stateful_set.flat_map(|pool| {
-            (0..self.existing(pool).max(pool.desired)).map(|ordinal| names::instance(&pool.set, ordinal))
-        });
+        let wanted = with_stateful_set
+            .flat_map(|pool| (0..self.replicas(pool)).map(|ordinal| names::instance(&pool.set, ordinal)));
         self.pods.iter().map(|pod| pod.name.clone()).chain(wanted).collect()
     }
 
@@ -224,9 +228,10 @@ impl ShardState {
             || self.pods.iter().any(|pod| pod.outdated.is_some() || pod.terminating || self.is_leaving(pod))
     }
 
-    /// True if pools get no further instances now. These could not catch up from the last backup, or would find none.
-    pub fn defers_growth(&self) -> bool {
-        self.roles.is_led() && (self.backups.is_urgent || self.backups.is_moving)
+    /// True if a pool gets no further instances now. These could not catch up from the last backup, or would find none.
+    /// Without a primary, a missing StatefulSet is created anyway, because an election may need its volumes.
+    pub fn defers_growth(&self, pool: &Pool) -> bool {
+        (self.backups.is_urgent || self.backups.is_moving) && (pool.current.is_some() || self.roles.is_led())
     }
 
     /// True if all pools have their size, and all pods their template.

@@ -42,10 +42,6 @@ pub async fn apply(
     if backups::foreign_prefix(shard, cx).is_some() {
         wanted.hold_new_pods(|key| cx.objects.get(key));
     }
-    if seen.state.defers_growth() {
-        wanted
-            .hold_new_pods_of(|manifest| manifest.resource.kind == "StatefulSet", |key| cx.objects.get(key));
-    }
     // After a move to a bucket, the volume has the older backups.
     if shard.spec.backup.filesystem.is_none() {
         wanted.kept.push(ObjectKey::new(
@@ -87,7 +83,7 @@ fn keep_instances(
             objects.filter(|(_, object)| object.has_label(labels::POOL, &pool.name)).map(|(key, _)| key),
         );
     }
-    if !state.has_work() {
+    if !state.has_work() && !state.pools.iter().any(|pool| state.defers_growth(pool)) {
         return;
     }
     for manifest in &mut wanted.manifests {

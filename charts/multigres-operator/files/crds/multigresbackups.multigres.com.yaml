@@ -59,6 +59,10 @@ spec:
                 description: "Takes the backup from the primary, even if a standby could take it. Default: false."
                 nullable: true
                 type: boolean
+              newRepository:
+                description: "Starts a new repository for each shard that has lost its own. An existing one is kept. Default: false."
+                nullable: true
+                type: boolean
               reclaimPolicy:
                 description: |-
                   Treatment of the backup's data when this object is deleted. `Retain` keeps it until the retention removes
@@ -175,6 +179,41 @@ spec:
                       description: The pod that the backup is taken from.
                       nullable: true
                       type: string
+                    progress:
+                      description: Progress of the running backup.
+                      nullable: true
+                      properties:
+                        bytes:
+                          description: Bytes of the database that are done.
+                          format: int64
+                          minimum: 0.0
+                          type: integer
+                        bytesPerSecond:
+                          description: Average rate of this attempt.
+                          format: int64
+                          minimum: 0.0
+                          type: integer
+                        secondsLeft:
+                          description: Time that the rest takes at this rate. Absent until something is copied.
+                          format: int64
+                          minimum: 0.0
+                          nullable: true
+                          type: integer
+                        time:
+                          description: Time of the observation.
+                          format: date-time
+                          type: string
+                        totalBytes:
+                          description: Size of the database, in bytes.
+                          format: int64
+                          minimum: 0.0
+                          type: integer
+                      required:
+                      - bytes
+                      - bytesPerSecond
+                      - time
+                      - totalBytes
+                      type: object
                     shard:
                       description: Key range of the shard.
                       type: string
@@ -197,7 +236,7 @@ spec:
                       description: Name of the table group.
                       type: string
                     verified:
-                      description: True once every file of the backup was read again. Multigres v0.1.0 does not report the result, but a drill does.
+                      description: True once every file of the backup was read again, and had its checksum.
                       type: boolean
                   required:
                   - shard

@@ -739,6 +739,13 @@ spec:
                     description: Number of backups that are kept.
                     nullable: true
                     properties:
+                      days:
+                        description: Days to which restores reach back at least. More than `full` backups are kept if this needs them.
+                        format: int32
+                        maximum: 9999.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
                       differential:
                         description: "Differential backups. Default: 1."
                         format: int32
@@ -763,7 +770,7 @@ spec:
                         maxLength: 63
                         type: string
                       caSecretRef:
-                        description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`, for restores and drills."
+                        description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
                         nullable: true
                         properties:
                           name:
@@ -792,6 +799,10 @@ spec:
                         minLength: 1
                         nullable: true
                         type: string
+                      insecureSkipVerify:
+                        description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                        nullable: true
+                        type: boolean
                       keyPrefix:
                         description: Prefix of all keys, without leading or trailing `/`.
                         maxLength: 200
@@ -1697,6 +1708,12 @@ spec:
                 description: The databases, and the settings that they share.
                 nullable: true
                 properties:
+                  backupVolumeSize:
+                    description: |-
+                      Size of each shard's backup volume, in databases without `backup.filesystem` or `backup.s3`. It may grow, never
+                      shrink. Default: 10Gi. A new cluster gets more if its largest data volume and its retention need it.
+                    nullable: true
+                    x-kubernetes-int-or-string: true
                   defaultDatabase:
                     description: |-
                       The database that the gateways of the cells serve, if its table group `default` has one shard. Every other
@@ -1847,6 +1864,13 @@ spec:
                                   description: Number of backups that are kept.
                                   nullable: true
                                   properties:
+                                    days:
+                                      description: Days to which restores reach back at least. More than `full` backups are kept if this needs them.
+                                      format: int32
+                                      maximum: 9999.0
+                                      minimum: 1.0
+                                      nullable: true
+                                      type: integer
                                     differential:
                                       description: "Differential backups. Default: 1."
                                       format: int32
@@ -1871,7 +1895,7 @@ spec:
                                       maxLength: 63
                                       type: string
                                     caSecretRef:
-                                      description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`, for restores and drills."
+                                      description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
                                       nullable: true
                                       properties:
                                         name:
@@ -1900,6 +1924,10 @@ spec:
                                       minLength: 1
                                       nullable: true
                                       type: string
+                                    insecureSkipVerify:
+                                      description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                                      nullable: true
+                                      type: boolean
                                     keyPrefix:
                                       description: Prefix of all keys, without leading or trailing `/`.
                                       maxLength: 200
@@ -3660,7 +3688,7 @@ spec:
                                           maxLength: 63
                                           type: string
                                         caSecretRef:
-                                          description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`, for restores and drills."
+                                          description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
                                           nullable: true
                                           properties:
                                             name:
@@ -3689,6 +3717,10 @@ spec:
                                           minLength: 1
                                           nullable: true
                                           type: string
+                                        insecureSkipVerify:
+                                          description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                                          nullable: true
+                                          type: boolean
                                         keyPrefix:
                                           description: Prefix of all keys, without leading or trailing `/`.
                                           maxLength: 200
@@ -6310,7 +6342,7 @@ spec:
                           minimum: 0.0
                           type: integer
                         earliestRecoverable:
-                          description: The earliest moment to which the data can be restored.
+                          description: Start of the range in `recoverable` that reaches the present. Absent if there is none.
                           format: date-time
                           nullable: true
                           type: string
@@ -6365,6 +6397,25 @@ spec:
                           format: date-time
                           nullable: true
                           type: string
+                        recoverable:
+                          description: The times to which the data can be restored, oldest first. The WAL archive has gaps between them.
+                          items:
+                            description: Times without a gap in the WAL archive. Both ends can be restored.
+                            properties:
+                              from:
+                                description: The first time.
+                                format: date-time
+                                type: string
+                              until:
+                                description: The last time. Absent while the range grows, because WAL is archived.
+                                format: date-time
+                                nullable: true
+                                type: string
+                            required:
+                            - from
+                            type: object
+                          maxItems: 100
+                          type: array
                       type: object
                     desiredInstances:
                       description: Number of instances that the spec asks for, over all shards.

@@ -118,6 +118,13 @@ spec:
                     description: Number of backups that are kept.
                     nullable: true
                     properties:
+                      days:
+                        description: Days to which restores reach back at least. More than `full` backups are kept if this needs them.
+                        format: int32
+                        maximum: 9999.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
                       differential:
                         description: "Differential backups. Default: 1."
                         format: int32
@@ -142,7 +149,7 @@ spec:
                         maxLength: 63
                         type: string
                       caSecretRef:
-                        description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`, for restores and drills."
+                        description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
                         nullable: true
                         properties:
                           name:
@@ -171,6 +178,10 @@ spec:
                         minLength: 1
                         nullable: true
                         type: string
+                      insecureSkipVerify:
+                        description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                        nullable: true
+                        type: boolean
                       keyPrefix:
                         description: Prefix of all keys, without leading or trailing `/`.
                         maxLength: 200
@@ -1588,7 +1599,7 @@ spec:
                             maxLength: 63
                             type: string
                           caSecretRef:
-                            description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`, for restores and drills."
+                            description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
                             nullable: true
                             properties:
                               name:
@@ -1617,6 +1628,10 @@ spec:
                             minLength: 1
                             nullable: true
                             type: string
+                          insecureSkipVerify:
+                            description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                            nullable: true
+                            type: boolean
                           keyPrefix:
                             description: Prefix of all keys, without leading or trailing `/`.
                             maxLength: 200
@@ -1736,7 +1751,7 @@ spec:
                     minimum: 0.0
                     type: integer
                   earliestRecoverable:
-                    description: The earliest moment to which the data can be restored.
+                    description: Start of the range in `recoverable` that reaches the present. Absent if there is none.
                     format: date-time
                     nullable: true
                     type: string
@@ -1791,6 +1806,25 @@ spec:
                     format: date-time
                     nullable: true
                     type: string
+                  recoverable:
+                    description: The times to which the data can be restored, oldest first. The WAL archive has gaps between them.
+                    items:
+                      description: Times without a gap in the WAL archive. Both ends can be restored.
+                      properties:
+                        from:
+                          description: The first time.
+                          format: date-time
+                          type: string
+                        until:
+                          description: The last time. Absent while the range grows, because WAL is archived.
+                          format: date-time
+                          nullable: true
+                          type: string
+                      required:
+                      - from
+                      type: object
+                    maxItems: 100
+                    type: array
                 type: object
               bucketCredentials:
                 description: The Secret with the credentials of the bucket with the backups.
@@ -1849,6 +1883,43 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              copies:
+                additionalProperties:
+                  description: Progress of a backup, of a restore, or of the first copy of an instance.
+                  properties:
+                    bytes:
+                      description: Bytes of the database that are done.
+                      format: int64
+                      minimum: 0.0
+                      type: integer
+                    bytesPerSecond:
+                      description: Average rate of this attempt.
+                      format: int64
+                      minimum: 0.0
+                      type: integer
+                    secondsLeft:
+                      description: Time that the rest takes at this rate. Absent until something is copied.
+                      format: int64
+                      minimum: 0.0
+                      nullable: true
+                      type: integer
+                    time:
+                      description: Time of the observation.
+                      format: date-time
+                      type: string
+                    totalBytes:
+                      description: Size of the database, in bytes.
+                      format: int64
+                      minimum: 0.0
+                      type: integer
+                  required:
+                  - bytes
+                  - bytesPerSecond
+                  - time
+                  - totalBytes
+                  type: object
+                description: "The pods that copy a backup to their volume, by name: new instances, and that of a restore."
+                type: object
               desiredInstances:
                 description: Number of instances that the spec asks for.
                 format: int32
@@ -1922,6 +1993,85 @@ spec:
                 format: int32
                 minimum: 0.0
                 type: integer
+              repository:
+                description: The location of these backups. While the repository moves, it is the former one, until the new one has a backup.
+                nullable: true
+                properties:
+                  claim:
+                    description: The backup volume of the source's shard.
+                    nullable: true
+                    properties:
+                      name:
+                        description: Name of the volume claim, in the same namespace.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      path:
+                        description: "Directory of the repository on the volume. Default: the volume itself."
+                        maxLength: 512
+                        minLength: 1
+                        nullable: true
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  s3:
+                    description: An S3 bucket, with the settings of `backup.s3` of the source cluster.
+                    nullable: true
+                    properties:
+                      bucket:
+                        description: Name of the bucket.
+                        maxLength: 63
+                        type: string
+                      caSecretRef:
+                        description: "Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image."
+                        nullable: true
+                        properties:
+                          name:
+                            description: Name of the object.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      credentialsSecretRef:
+                        description: "Secret with keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. Default: the identity of the pod."
+                        nullable: true
+                        properties:
+                          name:
+                            description: Name of the object.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      endpoint:
+                        description: "URL of an S3-compatible service, without a path. Default: AWS."
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      insecureSkipVerify:
+                        description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                        nullable: true
+                        type: boolean
+                      keyPrefix:
+                        description: Prefix of all keys, without leading or trailing `/`.
+                        maxLength: 200
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      region:
+                        description: Region of the bucket.
+                        maxLength: 63
+                        type: string
+                    required:
+                    - bucket
+                    - region
+                    type: object
+                type: object
               roles:
                 description: Roles for applications and for the PostgreSQL exporter that can log in.
                 items:

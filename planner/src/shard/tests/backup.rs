@@ -166,7 +166,7 @@ fn instances_that_wait_for_a_move_of_the_backups_do_not_delay_it() {
     };
     assert_eq!(may(&shard), [false, false]);
     shard.backups.is_moving = true;
-    assert_eq!(may(&shard), [true, true]);
+    assert_eq!((may(&shard), shard.expected()), ([true, true], 3));
     shard.pools[0].current = Some(4);
     assert_eq!(may(&shard), [false, false]);
 }

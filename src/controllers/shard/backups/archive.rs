@@ -60,7 +60,8 @@ impl Archive {
         self.backlog.filter(|(_, since)| now.since(*since) < STALLED).map(|(files, _)| files)
     }
 
-    fn failing(&self, now: Moment) -> Option<&str> {
+    /// The segment that PostgreSQL has not been able to archive for a while.
+    pub fn failing(&self, now: Moment) -> Option<&str> {
         let lasting = self.failed.as_ref().filter(|(_, since)| now.since(*since) >= FAILING);
         lasting.map(|(segment, _)| segment.as_str())
     }

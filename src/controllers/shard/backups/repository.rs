@@ -8,7 +8,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{BackupType, MultiShard, RecoverableRange};
 use multigres_planner::Moment;
 use multigres_planner::backup::survey::{Chain, Fault, Survey};
-use multigres_planner::backup::{Expiry, StoredBackup};
+use multigres_planner::backup::{Expiry, StoredBackup, kind};
 use multigres_planner::shard::{BackupTask, ShardState};
 use tokio::time::timeout;
 
@@ -212,15 +212,27 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
 /// back.
 pub async fn close_gap(shard: &MultiShard, cx: &Context, state: &ShardState, found: &Found) {
     let (uid, is_new) = (shard.uid_str(), found.survey.fault == Some(Fault::Missing));
-    let (requested, archive_fails) = cx.shards.backups.known(uid, |known| {
+    let (requested, archive_fails, is_overdue) = cx.shards.backups.known(uid, |known| {
         known.repository.requested.take_if(|_| found.chain == Chain::Whole);
-        (known.repository.requested, known.archive.fails())
+        (known.repository.requested, known.archive.fails(), known.archive.failing(state.now).is_some())
     });
-    let has_moved = is_moving(shard) && !found.survey.is_former;
+    // A new pod checks that the location is empty, so one that comes later waits for the end of the move.
+    let all_run = state.pools.iter().all(|pool| {
+        i32::try_from(state.pods_of(pool).filter(|pod| pod.running).count()) == Ok(state.existing(pool))
+    });
+    let has_moved =
+        is_moving(shard) && !found.survey.is_former && (is_overdue || (all_run && !state.has_work()));
     let can_succeed = if is_new { has_moved } else { !archive_fails };
     if found.needs_backup() && can_succeed && state.now.is_due(requested, INTERVAL) {
-        // An incremental backup is quick, and displaces no full one. If it has failed, its base may be damaged.
-        let type_ = if requested.is_some() || is_new { BackupType::Full } else { BackupType::Incremental };
+        // An incremental backup is quick, and displaces no full one. If it has failed, its base may be damaged. And
+        // it would expire early with a differential one.
+        let mut partial = found.survey.backups.iter().rev().take_while(|backup| !backup.is_full());
+        let expires_early = partial.any(|backup| kind(&backup.id) == Some(BackupType::Differential));
+        let type_ = if requested.is_some() || is_new || expires_early {
+            BackupType::Full
+        } else {
+            BackupType::Incremental
+        };
         if schedules::request_for_gap(shard, cx, type_, is_new).await {
             cx.shards.backups.known(uid, |known| known.repository.requested = Some(state.now));
         }

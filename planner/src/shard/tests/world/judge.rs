@@ -166,15 +166,20 @@ impl World {
             let pods = self.pods.keys().filter(|slot| slot.0 == index);
             let highest = pods.clone().map(|slot| slot.1 + 1).max().unwrap_or(0);
             let made = set.replicas.or(set.desired.map(|_| highest)).unwrap_or(0);
-            i32::try_from(pods.count()).unwrap().max(made).max(set.desired.unwrap_or(0))
+            i32::try_from(pods.count()).unwrap().max(made).max(self.grows_to(set).unwrap_or(0))
         };
         assert_eq!(shard.expected(), self.pools.iter().enumerate().map(of_pool).sum::<i32>());
+    }
+
+    /// Without backups, pools do not grow, except that a shard without a primary gets its StatefulSets.
+    fn grows_to(&self, set: &Set) -> Option<i32> {
+        set.desired.filter(|_| !self.lacks_backups || (set.replicas.is_none() && !self.roles().is_led()))
     }
 
     /// The instances that exist or should exist. Without writes, nothing waits for those of a `readOnly` pool.
     fn wanted(&self) -> impl Iterator<Item = Slot> {
         let of_pool = |(index, set): (usize, &Set)| {
-            (0..set.desired.max(set.replicas).unwrap_or(0)).map(move |at| (index, at))
+            (0..self.grows_to(set).max(set.replicas).unwrap_or(0)).map(move |at| (index, at))
         };
         let held = self.read_only.filter(|_| !self.roles().is_led());
         let slots = self.pools.iter().enumerate().flat_map(of_pool).chain(self.pods.keys().copied());

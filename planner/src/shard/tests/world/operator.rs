@@ -56,6 +56,7 @@ impl World {
                     .filter(|_| self.awaits_backup)
                     .map(|(slot, _)| BackupTask::Take(name(slot))),
                 from_standbys: true,
+                is_moving: false,
                 restorable: self.memory.needs_backup(now).then_some(restorable),
                 is_urgent: self.lacks_backups,
                 backlog: self.backlog.map(|_| 1),
