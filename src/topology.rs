@@ -202,6 +202,16 @@ pub trait Topology: Send + Sync + 'static {
         Err(Error::Absent.to_string())
     }
 
+    /// Repeats an election that has left its winner half promoted. Returns the reason if this fails.
+    async fn finish_promotion(
+        &self,
+        _global: &Access,
+        _shard: &MultiShardSpec,
+        _order: &HandoverOrder,
+    ) -> Result<(), String> {
+        Err(Error::Absent.to_string())
+    }
+
     /// The contents of a shard's repository, as its primary sees them.
     async fn survey(
         &self,

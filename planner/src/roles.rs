@@ -59,6 +59,8 @@ pub struct PoolerState {
     /// True if it has no primary to follow, because it has promised to follow only one with a later term, which
     /// does not exist.
     pub abandoned: bool,
+    /// True if it was promoted for a later term, but has written no rule that makes it the primary.
+    pub is_half_promoted: bool,
     /// True if its PostgreSQL may work although this is not known, because the pooler did not answer, or did not get an
     /// answer from PostgreSQL in time.
     pub unsure: bool,

@@ -14,7 +14,7 @@ use prost::Message;
 use super::cohort::CohortLeader;
 use super::desired::{CELL, DATABASE, cell_key, database_key, desired_cell, desired_database, pooler_key};
 use super::etcd::Etcd;
-use super::handover::{Handover, HandoverOrder};
+use super::handover::{Handover, HandoverOrder, finish_promotion};
 use super::merge::{MalformedMessage, WireFields, merge};
 use super::proto::etcd::KeyValue;
 use super::proto::multigres::{Cell, Id, MultiPooler, Status, StatusResponse};
@@ -424,6 +424,15 @@ impl Topology for Client {
         hurry: BoxFuture<'_, ()>,
     ) -> Result<String, String> {
         hand_over(global, shard, order, hurry).await
+    }
+
+    async fn finish_promotion(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        order: &HandoverOrder,
+    ) -> Result<(), String> {
+        finish_promotion(&observe_poolers(global, shard).await.0, order, shard.durability_policy).await
     }
 
     async fn survey(

@@ -2,7 +2,8 @@
 //!
 //! A recruited primary drains, restarts as a standby, and answers that a planned failover is under way. So gateways
 //! hold statements until the next primary serves. If this process ends after any step, the orchestrators see a primary
-//! that has resigned, and elect one. Only Multigres v0.1.0 has these methods.
+//! that has resigned, and elect one, unless the successor needs [`finish_promotion`].
+//! Only Multigres v0.1.0 has these methods.
 
 use std::time::Duration;
 
@@ -64,9 +65,6 @@ impl<'a> Handover<'a> {
     pub fn of(poolers: &'a [ObservedPooler], order: &'a HandoverOrder) -> Result<Self, String> {
         let leader = cohort_leader(poolers).filter(|leader| leader.pooler.pod() == order.from);
         let leader = leader.ok_or("it is not known to be the primary")?;
-        let term = leader.rule.rule_number.unwrap_or_default().coordinator_term;
-        // A standby keeps its promise after an abandoned election. During an election, it does not stream.
-        let term = poolers.iter().filter_map(ObservedPooler::promised).fold(term, i64::max);
         let find = |id: &Id| poolers.iter().find(|observed| observed.record().id.as_ref() == Some(id));
         let others = leader.rule.cohort_members.iter().filter(|id| leader.pooler.id.as_ref() != Some(id));
         let following = others.map(|id| find(id).filter(|observed| observed.streams()));
@@ -78,15 +76,7 @@ impl<'a> Handover<'a> {
         if written.is_some_and(|written| written.lsn.saturating_sub(replayed) > MAX_LAG) {
             return Err("that pod is more than 256 MiB behind".to_owned());
         }
-        let cell = leader.pooler.id.clone().unwrap_or_default().cell;
-        let operator = Id { component: ComponentType::Multiorch.into(), cell, name: "operator".to_owned() };
-        let began = Timestamp { seconds: order.at.as_second(), nanos: order.at.subsec_nanosecond() };
-        let revocation = TermRevocation {
-            revoked_below_term: term + 1,
-            accepted_coordinator_id: Some(operator),
-            coordinator_initiated_at: Some(began),
-            outgoing_rule: leader.rule.rule_number,
-        };
+        let revocation = next_term(poolers, leader.pooler, leader.rule, order.at);
         let readers =
             poolers.iter().map(ObservedPooler::record).filter(|pooler| pooler.is_reader()).collect();
         let standbys = standbys.into_iter().map(ObservedPooler::record).collect();
@@ -190,6 +180,68 @@ impl<'a> Handover<'a> {
         };
         let ProposeResponse {} = next.pooler.peer()?.call(PROPOSE, request, PROMOTION).await?;
         Ok(())
+    }
+}
+
+/// Holds another election in place of one that has left a pooler half promoted.
+pub async fn finish_promotion(
+    poolers: &[ObservedPooler],
+    order: &HandoverOrder,
+    policy: DurabilityPolicy,
+) -> Result<(), String> {
+    let found =
+        poolers.iter().find(|observed| observed.record().pod() == order.to && observed.is_half_promoted());
+    let (found, rule) =
+        found.and_then(|found| Some((found, found.rule()?))).ok_or("its state has changed")?;
+    let leader = CohortLeader { pooler: found.record(), rule };
+    let others = rule.cohort_members.iter().filter(|id| leader.pooler.id.as_ref() != Some(id));
+    let find = |id| poolers.iter().map(ObservedPooler::record).find(|pooler| pooler.id.as_ref() == Some(id));
+    let standbys =
+        others.map(find).collect::<Option<_>>().ok_or("a member of the cohort is not registered")?;
+    let revocation = next_term(poolers, leader.pooler, rule, order.at);
+    let election = Handover { order, leader, standbys, readers: Vec::new(), revocation };
+    let recruits = election.voters().map(async |pooler| {
+        let bound = if pooler.pod() == order.to { DEMOTION } else { RECRUITMENT };
+        voter(pooler, recruit(pooler.clone(), election.revocation.clone(), bound).await.ok())
+    });
+    let mut cohort = join_all(recruits).await;
+    // The winner of the last election had every commit, and may have acknowledged more on its own timeline. So longer WAL
+    // of the former timeline does not count.
+    if found.is_promoted() && poolers.iter().all(|other| other.promised() <= found.promised()) {
+        let own = cohort.last().and_then(|own| own.recruited).ok_or("it was not recruited")?;
+        for position in cohort.iter_mut().flat_map(|voter| &mut voter.recruited) {
+            position.lsn = position.lsn.min(own.lsn);
+        }
+    }
+    let number = rule.rule_number.unwrap_or_default();
+    let chosen = successor(&cohort, (number.coordinator_term, number.leader_subterm), policy, &order.to);
+    let chosen = &chosen.map_err(|refusal| refusal.to_string())?.pod;
+    let primary = election.voters().find(|pooler| pooler.pod() == chosen).ok_or("it is not registered")?;
+    let next = CohortLeader { pooler: primary, rule: &election.rule_of(primary) };
+    let told: Vec<_> =
+        election.voters().filter(|pooler| pooler.pod() != chosen).map(|pooler| next.lead(pooler)).collect();
+    // The orchestrators see to a standby that was not told.
+    let (promoted, _) = tokio::join!(election.promote(next, &cohort), join_all(told));
+    promoted.map_err(|error| error.to_string())
+}
+
+/// The operator's request to end the term of a pooler's rule.
+fn next_term(
+    poolers: &[ObservedPooler],
+    pooler: &Pooler,
+    rule: &ShardRule,
+    at: jiff::Timestamp,
+) -> TermRevocation {
+    let term = rule.rule_number.unwrap_or_default().coordinator_term;
+    // A standby keeps its promise after an abandoned election. During an election, it does not stream.
+    let term = poolers.iter().filter_map(ObservedPooler::promised).fold(term, i64::max);
+    let cell = pooler.id.clone().unwrap_or_default().cell;
+    let operator = Id { component: ComponentType::Multiorch.into(), cell, name: "operator".to_owned() };
+    TermRevocation {
+        revoked_below_term: term + 1,
+        accepted_coordinator_id: Some(operator),
+        coordinator_initiated_at: Some(Timestamp { seconds: at.as_second(), nanos: at.subsec_nanosecond() }),
+        outgoing_rule: rule.rule_number,
     }
 }
 

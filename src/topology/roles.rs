@@ -71,7 +71,8 @@ impl ObservedPooler {
         self.answer.as_ref()?.status.as_ref()
     }
 
-    fn rule(&self) -> Option<&ShardRule> {
+    /// The newest rule that it knows.
+    pub fn rule(&self) -> Option<&ShardRule> {
         self.answer.as_ref()?.consensus_status.as_ref()?.current_position.as_ref()?.rule.as_ref()
     }
 
@@ -92,10 +93,18 @@ impl ObservedPooler {
     }
 
     /// True if its PostgreSQL accepts writes. The pooler may refuse them nevertheless.
-    fn is_promoted(&self) -> bool {
+    pub fn is_promoted(&self) -> bool {
         self.status().is_some_and(|status| {
             status.postgres_ready && status.postgres_status() == PostgresStatus::Primary
         })
+    }
+
+    /// True if its promotion has ended before its rule was written, or has not got that far yet. It stays registered as a
+    /// primary even after it was recruited again.
+    pub fn is_half_promoted(&self) -> bool {
+        (self.is_promoted() || self.record.r#type() == PoolerType::Primary)
+            && self.term().is_some_and(|term| self.promised() > Some(term))
+            && !self.claims_to_lead()
     }
 
     fn hidden_fault(&self) -> Option<HiddenFault> {
@@ -301,6 +310,7 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
             stopped: observed.status().is_some_and(Status::is_stopped),
             has_taken_part: observed.is_member() && observed.term() <= leader_term,
             abandoned: role == Role::Standby && leader_term.is_some_and(|term| observed.is_abandoned(term)),
+            is_half_promoted: observed.is_half_promoted(),
             unsure: observed.is_unsure(),
             id: id.into(),
         }

@@ -28,6 +28,8 @@ pub enum Action {
         /// The reason.
         cause: Cause,
     },
+    /// Repeats the election of a half-promoted instance.
+    Reelect(String),
     /// Tells a reader about the primary.
     Follow(String),
     /// Removes a stranded standby from the cohort. This creates a newer rule, so that it can follow again.

@@ -68,6 +68,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
     // a backup that is not urgent, but lets one start in each pass in which it has no step, once that has waited for long.
     decision.action = memory.choose([
         repair::of_deadlocked(shard, memory),
+        recover::of_half_promoted(shard, memory),
         recover::propose(shard, memory),
         handover::of_refusing(shard, memory),
         handover::of_terminating(shard, memory),

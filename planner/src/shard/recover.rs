@@ -9,6 +9,9 @@
 //! The other cause is a [`HiddenFault`]. If only PostgreSQL were ended, its pooler would start it again before another
 //! primary is elected. So the pod is ended, unless it can still hand over. In both cases, the standbys have every
 //! acknowledged write.
+//!
+//! A promotion that loses its caller can also leave an instance that is no standby, and has no rule as the primary. The
+//! orchestrators elect nobody while it runs. So the operator repeats its election.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -42,6 +45,8 @@ pub(super) struct Faults {
     silent: Option<Period>,
     /// The period in which the primary has had a hidden fault.
     hidden: Option<(HiddenFault, Period)>,
+    /// The half-promoted instance, and the period since it became one, or since the last attempt.
+    half_promoted: Option<(String, Period)>,
     /// The earliest moment for the next eviction of a primary.
     next_eviction: Moment,
 }
@@ -76,12 +81,18 @@ impl Faults {
             self.hidden = Some((fault, Period::until(known, *now)));
         }
         self.hidden = self.hidden.filter(|(_, period)| lasts(period));
+        if let Some((pod, _)) = roles.members.iter().find(|(_, member)| member.is_half_promoted) {
+            let known = self.half_promoted.take().filter(|(known, _)| known == pod).map(|(_, period)| period);
+            self.half_promoted = Some((pod.clone(), Period::until(known, *now)));
+        }
+        self.half_promoted.take_if(|(_, period)| roles.is_led() || !lasts(period));
     }
 
     /// After an action, the affected standby or the next primary gets some time.
     pub(super) fn note(&mut self, action: &Action, outcome: Outcome, now: Moment) {
         match action {
             Action::Free(pod) => drop(self.stranded.insert(pod.clone(), Period::until(None, now))),
+            Action::Reelect(_) => self.half_promoted = None,
             Action::End { cause, .. } if cause.deposes() => {
                 let pause = if outcome == Outcome::Done { EVICTION_INTERVAL } else { RETRY_INTERVAL };
                 self.next_eviction = Moment(now.0 + pause);
@@ -101,6 +112,14 @@ impl Faults {
     pub(super) fn is_abandoned(&self, pod: &str, now: Moment) -> bool {
         self.stranded.get(pod).is_some_and(|period| now.since(period.first) >= ABANDONED_AFTER)
     }
+}
+
+/// Proposes to elect an instance again whose promotion was abandoned.
+pub(super) fn of_half_promoted(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
+    let (pod, period) =
+        memory.faults.half_promoted.as_ref().filter(|(_, period)| period.last == shard.now)?;
+    may_go(shard, pod, Purpose::Reelect).ok()?;
+    (shard.now.since(period.first) >= ABANDONED_AFTER).then(|| Action::Reelect(pod.clone()))
 }
 
 /// Proposes to end the pod of the primary.

@@ -17,6 +17,8 @@ pub(super) const QUIET: Duration = Duration::from_mins(1);
 pub enum Purpose {
     /// A primary that serves no writes makes way for another one. This waits for no backup and no rewind.
     Depose,
+    /// A half-promoted instance is elected again. The election itself checks its quorum.
+    Reelect,
     /// A stranded standby leaves the cohort.
     Free,
     /// An instance that can take part in no election gets a new pod. This needs no primary.
@@ -107,6 +109,7 @@ impl Purpose {
         const ONLY_FAULT: &[Guard] = &[Primary, AllAnswer, CohortFollows];
         match self {
             Self::Depose =>      &[&[HasPassword, AllAnswer, StandbysExist, SpareVote]],
+            Self::Reelect =>     &[&[NoRewind]],
             Self::Free =>        &[&[Primary, Copies]],
             Self::Revive =>      &[STABLE, &[HasPassword, SpareVote]],
             Self::Rewind =>      &[STABLE, ONLY_FAULT],

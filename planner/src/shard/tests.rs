@@ -152,6 +152,7 @@ fn in_words(action: &Action) -> String {
         Action::End { pod, cause, .. } if cause.is_idle() => format!("delete {pod}"),
         Action::End { pod, .. } => format!("evict {pod}"),
         Action::HandOver { to, .. } => format!("hand over to {to}"),
+        Action::Reelect(pod) => format!("reelect {pod}"),
         Action::Follow(pod) => format!("tell {pod}"),
         Action::Free(pod) => format!("free {pod}"),
         Action::Rewind(pod) => format!("rewind {pod}"),

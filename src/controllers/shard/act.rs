@@ -124,6 +124,7 @@ impl Actor<'_> {
         match action {
             Action::End { pod, uid, cause } => has_ended = self.end(pod, uid, cause).await?,
             Action::HandOver { from, to, cause } => self.hand_over(from, to, cause).await?,
+            Action::Reelect(pod) => self.finish_promotion(pod).await?,
             Action::Follow(pod) => self.point_reader(pod).await?,
             Action::Free(pod) => {
                 self.leave_cohort(pod).await?;
@@ -218,6 +219,25 @@ impl Actor<'_> {
         tracing::info!(note, "took a step");
         // A merged Event would keep the reason of an earlier handover.
         cx.events.once(&shard.object_ref(&()), EventReason::HandoverStarted, note).await;
+        Ok(())
+    }
+
+    /// Repeats an election in the background, because this restarts PostgreSQL.
+    async fn finish_promotion(&self, pod: &str) -> Result<(), Trouble> {
+        let Self { shard, cx, state } = *self;
+        let (global, _) = self.pooler(pod).await?;
+        let Some(running) = Running::begin(shard, cx, Task::Handover) else { return Ok(()) };
+        let note =
+            format!("The promotion of pod {pod} was not finished, so the operator repeats its election");
+        self.warn(EventReason::HandoverFailed, note).await;
+        let (topology, spec) = (cx.topology.clone(), shard.spec.clone());
+        let order = HandoverOrder { from: pod.to_owned(), to: pod.to_owned(), at: state.time };
+        cx.shards.tasks.spawn(async move {
+            if let Err(error) = topology.finish_promotion(&global, &spec, &order).await {
+                tracing::warn!(error, pod = order.to, "a promotion was not finished");
+            }
+            drop(running);
+        });
         Ok(())
     }
 

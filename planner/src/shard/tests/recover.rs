@@ -150,3 +150,19 @@ fn only_a_long_recovery_resets_the_timer() {
         assert_eq!(passes.during(well.end..84), expected);
     }
 }
+
+#[test]
+fn an_instance_whose_promotion_was_abandoned_is_elected_again() {
+    check(
+        |shard| shard.member("a-0").is_half_promoted = true,
+        &[
+            (
+                "each call is given time",
+                |shard| shard.roles.serving_writes = Truth::False,
+                "30: reelect a-0, 61: reelect a-0",
+            ),
+            ("the former primary is gone", ShardState::unlead, "30: reelect a-0, 61: reelect a-0"),
+            ("another one serves writes", |_| {}, ""),
+        ],
+    );
+}

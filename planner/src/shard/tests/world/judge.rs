@@ -55,6 +55,9 @@ impl World {
                     "a backup begins during a step",
                 );
             }
+            Action::Reelect(_) => {
+                check(!self.serves_writes(), "an election is repeated while writes are served");
+            }
             Action::Backup(_) | Action::KeepVolume { .. } | Action::Move(_) | Action::Follow(_) => {}
         }
     }

@@ -231,6 +231,7 @@ impl World {
             | Action::KeepVolume { .. }
             | Action::Move(_)
             | Action::HandOver { .. }
+            | Action::Reelect(_)
             | Action::Follow(_) => {}
         }
         Outcome::Done
