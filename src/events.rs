@@ -214,6 +214,8 @@ mod tests {
         let mut unused: Vec<String> =
             EventReason::iter().map(|reason| format!("EventReason::{}", reason.as_str())).collect();
         crate::sources::each(|_, text| unused.retain(|reason| !text.contains(reason.as_str())));
-        assert_eq!(unused, ["EventReason::BackupSlow"], "only this one stays because a release had it");
+        // It stays because a release had it.
+        unused.retain(|reason| !reason.ends_with("::BackupSlow"));
+        assert!(unused.is_empty(), "{unused:?}");
     }
 }
