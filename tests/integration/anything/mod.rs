@@ -25,6 +25,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use futures::{StreamExt, stream};
+use multigres_crds::defaults::BACKUP_STORAGE;
 use serde_json::{Value, json};
 use testbed::Options;
 use testbed::audit::{AuditEntry, Marker};
@@ -200,10 +201,15 @@ async fn apply_one_afresh(world: &mut World, requests: &Requests) -> Option<Valu
     let namespace = fresh_namespace(world);
     create_namespace(requests, &namespace).await;
     let spec = world.finish(requests).await?;
-    let own = spec.to_string().replace(&world.namespace, &namespace);
+    let mut own: Value =
+        serde_json::from_str(&spec.to_string().replace(&world.namespace, &namespace)).unwrap();
+    // This size is chosen once, at creation, and is stored only if the default is too small.
+    if let Some(databases) = own.get_mut("databases").and_then(Value::as_object_mut) {
+        databases.entry("backupVolumeSize").or_insert(BACKUP_STORAGE.into());
+    }
     let cluster = json!({
         "apiVersion": "multigres.com/v1alpha1", "kind": "MultigresCluster",
-        "metadata": { "name": CLUSTER }, "spec": serde_json::from_str::<Value>(&own).unwrap(),
+        "metadata": { "name": CLUSTER }, "spec": own,
     });
     let at = format!("/apis/multigres.com/v1alpha1/namespaces/{namespace}/multigresclusters");
     // An operator that has just started may not serve admission yet.
