@@ -43,7 +43,7 @@ impl<'a> Listing<'a> {
         found == [&s3.bucket, &s3.region, &endpoint, &path].map(|value| Some(value.as_str()))
     }
 
-    /// The backups, oldest first.
+    /// The backups, oldest first, without those that have failed their verification.
     pub fn backups(self) -> Result<Vec<StoredBackup>, Fault> {
         let info = self.values("info").find_map(|json| serde_json::from_str::<Value>(json).ok());
         let stanza = &info.ok_or_else(|| self.unusable())?[0];
@@ -65,7 +65,7 @@ impl<'a> Listing<'a> {
         if self.values("system").any(|own| own.parse().ok() != system) {
             return Err(Fault::Unusable("it has the backups of another database".to_owned()));
         }
-        Ok(all("backup").filter_map(backup).collect())
+        Ok(all("backup").filter(|one| one["annotation"]["unreadable"].is_null()).filter_map(backup).collect())
     }
 
     fn unusable(self) -> Fault {
@@ -113,11 +113,15 @@ mod tests {
     use super::*;
 
     fn survey(code: u8, system: u8, has_failed: bool) -> Survey {
+        annotated(code, system, has_failed, &json!({"job_id": "j"}))
+    }
+
+    fn annotated(code: u8, system: u8, has_failed: bool, annotation: &Value) -> Survey {
         let info = json!([{
             "repo": [{"status": {"code": code, "message": "unable to load:\n403\nrequest 17"}}],
             "db": [{"system-id": system}],
             "backup": [{
-                "label": "1F", "error": false, "annotation": {"job_id": "j"}, "timestamp": {"stop": 9},
+                "label": "1F", "error": false, "annotation": annotation, "timestamp": {"stop": 9},
                 "archive": {"stop": "000000010000000000000002"}, "lsn": {"start": "0/2000028", "stop": "0/2000120"},
                 "info": {"size": 8, "repository": {"delta": 4}},
             }],
@@ -154,6 +158,12 @@ mod tests {
             archived,
             WalFiles([(name(255), name(256)), (name(260), name(260)), (history, history)].into())
         );
+    }
+
+    #[test]
+    fn a_backup_that_has_failed_its_verification_offers_no_time() {
+        let survey = annotated(0, 7, false, &json!({"unreadable": "true"}));
+        assert_eq!((survey.chain(), survey.ranges(true)), (Chain::NoBackup, vec![]));
     }
 
     #[test]

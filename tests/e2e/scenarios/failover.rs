@@ -24,8 +24,7 @@ pub async fn a_deleted_primary_is_replaced(bench: &mut Bench) -> anyhow::Result<
     let (cluster, _) = bench.cluster().await?;
     let primary = primary(cluster).await?;
     let episode = Episode::begin(cluster, "the primary's pod deleted");
-    set_paused(cluster, "true").await?;
-    cluster.until("the shard is paused", |seen| seen.shard().is_some_and(|shard| shard.spec.paused)).await?;
+    pause(cluster).await?;
     cluster.show(&["delete", "pod", &primary, "--wait=false"]).await?;
     another_primary(cluster, &primary).await?;
     set_paused(cluster, "null").await?;
@@ -41,6 +40,12 @@ async fn a_member_can_use_the_archive(cluster: &Cluster) -> anyhow::Result<()> {
     let copy = "pg_wal/fetched";
     let fetch = format!("sh /etc/pgctld/restore_wal.sh {segment} {copy} >&2 && test -s {copy} && rm {copy}");
     cluster.local_sql(&standby, &format!("copy (select where false) to program '{fetch}'")).await.map(drop)
+}
+
+pub async fn pause(cluster: &Cluster) -> anyhow::Result<()> {
+    set_paused(cluster, "true").await?;
+    cluster.until("the shard is paused", |seen| seen.shard().is_some_and(|shard| shard.spec.paused)).await?;
+    Ok(())
 }
 
 pub async fn set_paused(cluster: &Cluster, value: &str) -> anyhow::Result<()> {

@@ -20,7 +20,7 @@ use testbed::Kubectl;
 use tokio::time::timeout;
 
 use super::backups::{backed_up, completed, full_backup, request};
-use super::failover::{another_primary, primary, set_paused};
+use super::failover::{another_primary, pause, primary, set_paused};
 use super::repository::{alone, copy_of, in_a_bucket};
 use super::restore::{archive, until_true};
 use super::upgrade::pods;
@@ -69,10 +69,11 @@ async fn play(bench: &mut Bench, seed: usize) -> anyhow::Result<()> {
         cluster.advance(random.random_range(10..100)).await?;
         let taken = async {
             match step {
-                Step::Outage | Step::FailoverInOutage => {
-                    moments
-                        .push(outage(cluster, kubectl, key, matches!(step, Step::FailoverInOutage)).await?);
+                Step::Outage => moments.push(outage(cluster, kubectl, key, async { Ok(()) }).await?),
+                Step::FailoverInOutage if seed.is_multiple_of(2) => {
+                    moments.push(outage(cluster, kubectl, key, hand_over(cluster)).await?);
                 }
+                Step::FailoverInOutage => moments.push(outage(cluster, kubectl, key, crash(cluster)).await?),
                 Step::KeyChange => {
                     key = "another-horse-another-staple";
                     change_key(cluster, kubectl, key).await?;
@@ -111,7 +112,7 @@ async fn outage(
     cluster: &Cluster,
     kubectl: &Kubectl,
     key: &str,
-    fails_over: bool,
+    meanwhile: impl Future<Output = anyhow::Result<()>>,
 ) -> anyhow::Result<Timestamp> {
     restart_server(kubectl, key, "--readonly").await?;
     let moment = between_writes(cluster).await?;
@@ -119,9 +120,7 @@ async fn outage(
     cluster.local_sql(&pod, "select pg_switch_wal()").await?;
     let failed = format!("select last_failed_time > '{moment}' from pg_stat_archiver");
     until_true(cluster, &pod, &failed).await.context("the archive does not fail")?;
-    if fails_over {
-        fail_over(cluster).await?;
-    }
+    meanwhile.await?;
     restart_server(kubectl, key, "").await?;
     cluster.settled().await?;
     catch_up(cluster).await?;
@@ -223,7 +222,7 @@ async fn lose_segment(cluster: &Cluster) -> anyhow::Result<Timestamp> {
         cluster.exec(&pod, &["rm", "-f", &format!("/data/pg_data/pg_wal/{segment}")]).await?;
     }
     remove_from_archive(cluster, &format!("{segment}-*")).await?;
-    fail_over(cluster).await?;
+    hand_over(cluster).await?;
     Ok(lost)
 }
 
@@ -240,13 +239,22 @@ async fn middle_history(cluster: &Cluster) -> anyhow::Result<String> {
         if u32::from_str_radix(&segment[..8], 16)? > middle {
             return Ok(format!("{middle:08X}.history"));
         }
-        fail_over(cluster).await?;
+        hand_over(cluster).await?;
         cluster.settled().await?;
     }
     bail!("changes of the primary cause backups, although the archive works")
 }
 
-async fn fail_over(cluster: &Cluster) -> anyhow::Result<()> {
+/// Kills the pod of the primary. A paused operator does not hand over, so the orchestrator elects the next one.
+async fn crash(cluster: &Cluster) -> anyhow::Result<()> {
+    let former = primary(cluster).await?;
+    pause(cluster).await?;
+    cluster.show(&["delete", "pod", &former, "--now"]).await?;
+    set_paused(cluster, "null").await?;
+    cluster.advance(20).await
+}
+
+async fn hand_over(cluster: &Cluster) -> anyhow::Result<()> {
     let former = primary(cluster).await?;
     cluster.show(&["delete", "pod", &former, "--wait=false"]).await?;
     another_primary(cluster, &former).await?;
@@ -300,8 +308,7 @@ async fn ranges_are_restored(
     cluster.journal.stop();
     catch_up(cluster).await?;
     // The operator must neither change the repository nor repair it from now on.
-    set_paused(cluster, "true").await?;
-    cluster.until("the shard is paused", |seen| seen.shard().is_some_and(|shard| shard.spec.paused)).await?;
+    pause(cluster).await?;
     let mut targets = vec![None];
     for range in &ranges {
         let (from, until) = (range.from.0, range.until.as_ref().map_or(now, |until| until.0));

@@ -228,7 +228,7 @@ pub async fn close_gap(shard: &MultiShard, cx: &Context, state: &ShardState, fou
         // it would expire early with a differential one.
         let mut partial = found.survey.backups.iter().rev().take_while(|backup| !backup.is_full());
         let expires_early = partial.any(|backup| kind(&backup.id) == Some(BackupType::Differential));
-        let type_ = if requested.is_some() || is_new || expires_early {
+        let type_ = if requested.is_some() || found.survey.backups.is_empty() || expires_early {
             BackupType::Full
         } else {
             BackupType::Incremental
