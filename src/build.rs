@@ -15,6 +15,7 @@ pub mod secrets;
 mod bucket_check;
 mod container;
 mod direct;
+mod first_backup;
 mod first_copy;
 mod hang;
 mod key_reload;

@@ -64,6 +64,8 @@ pub enum Feature {
     SimpleJdbc,
     /// An init container copies the data of a new instance, without a time limit.
     FirstCopy,
+    /// A new shard starts even if its first backup was interrupted.
+    RepeatedFirstBackup,
     /// Running instances get changed keys of their bucket.
     BucketKeyReload,
     /// The certificate of a bucket's endpoint is verified.
@@ -94,6 +96,7 @@ impl Feature {
             | Self::QuickInitdb
             | Self::SimpleJdbc
             | Self::FirstCopy
+            | Self::RepeatedFirstBackup
             | Self::BucketKeyReload
             | Self::VerifiedBuckets
             | Self::MovableRepository

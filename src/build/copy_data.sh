@@ -4,6 +4,8 @@
 set -eu
 # This directory exists while a copy is unfinished.
 STATE=/data/copy-data
+# This file lets an instance try the first backup again. The status counts the data of a failed attempt as the shard's.
+NEW=/data/of-a-new-shard
 export PGDATA=/data/pg_data
 export PGBACKREST_CONFIG=/dev/null PGBACKREST_STANZA=multigres PGBACKREST_PG1_PATH="$PGDATA"
 export PGBACKREST_LOCK_PATH="$STATE" PGBACKREST_SPOOL_PATH="$STATE" PGBACKREST_LOG_PATH="$STATE"
@@ -20,7 +22,10 @@ is_unfinished() {
 copy() {
     newest=$(backups | sed -n 's/ [0-9]* false$//p' | tail -n 1)
     if [ -z "$newest" ]; then
-        [ -n "$ADVICE" ] || is_unfinished || exit 0
+        if ! is_unfinished && { [ -z "$ADVICE" ] || [ -e "$NEW" ]; }; then
+            : >"$NEW"
+            exit 0
+        fi
         why=$(pgbackrest info 2>&1 | sed -n 's/:$//; s/^ *status: error (\(.*\))/\1/p; s/.*\(Error]\|ERROR:\) //p' | tail -n 1)
         fail "no backup can be read${why:+ ($why)}. ${ADVICE:-Make the repository readable}"
     fi
@@ -43,13 +48,13 @@ finish() {
     sync "$STATE/settings"
     mv "$STATE/settings" "$PGDATA/postgresql.auto.conf"
     echo initialized >"$PGDATA/multigres/MULTIGRES_INITIALIZED"
-    rm -rf "$PGDATA/backup.manifest" "$STATE"
+    rm -rf "$PGDATA/backup.manifest" "$NEW" "$STATE"
 }
 
 [ ! -e /data/.multigres-bootstrap-in-progress ] || exit 0
 if [ -e "$PGDATA" ] && ! is_unfinished; then
     files=$(ls -A "$PGDATA")
-    [ -z "$files" ] || exit 0
+    [ -z "$files" ] || exec rm -f "$NEW"
 fi
 
 # A shell handles signals at once only in `wait`. The other processes end with the container.

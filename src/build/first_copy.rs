@@ -93,6 +93,7 @@ mod tests {
     /// Runs the script on a volume with these files.
     fn run(files: &str, backups: &str, advice: &str, during: &str) -> (TempDir, Output) {
         let directory = tempfile::tempdir().unwrap();
+        fs::create_dir(directory.path().join("data")).unwrap();
         for name in files.split_whitespace() {
             let path = directory.path().join("data").join(name);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -135,10 +136,14 @@ mod tests {
 
     #[test]
     fn only_a_new_shard_starts_without_a_backup() {
-        for (advice, code, words) in
-            [("", 0, ""), ("Act", 1, "no backup can be read (missing stanza path). Act\n")]
-        {
-            let (volume, output) = run("", "", advice, "");
+        for (files, advice, code, words, stays_new) in [
+            ("", "", 0, "", true),
+            ("", "Act", 1, "no backup can be read (missing stanza path). Act\n", false),
+            ("of-a-new-shard", "Act", 0, "", true),
+            ("of-a-new-shard pg_data/global/pg_control", "Act", 0, "", false),
+        ] {
+            let (volume, output) = run(files, "", advice, "");
+            assert_eq!(volume.path().join("data/of-a-new-shard").exists(), stays_new, "{files}");
             assert_eq!((output.status.code(), read(&volume, "words").as_str()), (Some(code), words));
         }
         let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();

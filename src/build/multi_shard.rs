@@ -17,8 +17,8 @@ use super::pod::{annotate, renewed};
 use super::pooler::{self, Pooler};
 use super::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
 use super::{
-    Build, Environment, Manifest, Ownership, bucket_check, first_copy, internal_tls, network_policy,
-    parameters, recovery, shard_map, volume,
+    Build, Environment, Manifest, Ownership, bucket_check, first_backup, first_copy, internal_tls,
+    network_policy, parameters, recovery, shard_map, volume,
 };
 
 impl Build for MultiShard {
@@ -95,6 +95,7 @@ impl<'a> ShardBuilder<'a> {
         let files = files
             .chain(parameters::files(self.spec))
             .chain(bucket_check::file(self.spec, self.status))
+            .chain(first_backup::file(self.spec))
             .chain(first_copy::file(self.spec, self.status));
         ConfigMap {
             metadata: self.metadata(self.names().pg_hba()),

@@ -9,6 +9,7 @@ use multigres_crds::resolve::log_sizes;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 
+use super::container::with_path;
 use super::direct;
 
 /// Mount path of a shard's ConfigMap.
@@ -18,8 +19,6 @@ const PG_CTL_FILE: &str = "pg_ctl";
 const PG_CTL: &str = include_str!("parameters/pg_ctl.sh");
 /// Another script on that path, which makes rewinds safe in PostgreSQL 15.
 const PG_REWIND: (&str, &str) = ("pg_rewind", include_str!("parameters/pg_rewind.sh"));
-/// First words of a command line that runs the rest with the script on its path.
-const RUN: [&str; 4] = ["sh", "-c", r#"export PATH="$0:$PATH"; exec "$@""#, CONFIGURATION_PATH];
 
 /// True if the servers of a shard start with the script. Before revision 3, only shards with parameters do so.
 /// Since then, all of them do, because the retained data of a deleted database may need higher limits than
@@ -61,11 +60,7 @@ pub fn read_at_start(shard: &MultiShardSpec) -> String {
 
 /// Lets the container of pgctld use the script, if its shard does.
 pub fn with_script(shard: &MultiShardSpec, container: Container) -> Container {
-    if !are_included(shard) {
-        return container;
-    }
-    let command = RUN.map(str::to_owned).into_iter().chain(container.command.into_iter().flatten());
-    Container { command: Some(command.collect()), ..container }
+    if are_included(shard) { with_path(container, CONFIGURATION_PATH) } else { container }
 }
 
 #[cfg(test)]
@@ -76,6 +71,7 @@ mod tests {
     use std::process::Command;
 
     use super::*;
+    use crate::build::container::WITH_PATH;
 
     /// Replaces PostgreSQL's programs in tests. `pg_controldata` prints the file `noted`, with the limits that the
     /// data needs. `postgres` prints a parameter from the included file, or else 60.
@@ -120,10 +116,10 @@ track_commit_timestamp setting:       off
             program(&at("psql"), &format!("#!/bin/sh\n{psql}"));
             program(&at("pg_rewind"), "#!/bin/sh\necho \"rewind from $2\"");
             fs::write(at("PG_VERSION"), format!("{version}\n")).unwrap();
-            let output = Command::new(RUN[0])
+            let output = Command::new(WITH_PATH[0])
                 .args([
-                    RUN[1],
-                    RUN[2],
+                    WITH_PATH[1],
+                    WITH_PATH[2],
                     at("etc").to_str().unwrap(),
                     "pg_rewind",
                     "--source-server",
@@ -163,7 +159,7 @@ track_commit_timestamp setting:       off
         for name in further {
             fs::write(at("data").join(name), "").unwrap();
         }
-        let [shell, option, script, _] = RUN;
+        let [shell, option, script] = WITH_PATH;
         let run = || {
             let output = Command::new(shell)
                 .args([option, script, at("etc").to_str().unwrap(), "pg_ctl", action, "-W"])

@@ -23,8 +23,8 @@ use super::ports::{
     EXPORTER_METRICS, PGBACKREST, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP, POSTGRES,
 };
 use super::{
-    Environment, bucket_check, direct, first_copy, hang, internal_tls, key_reload, own_image, pgbackrest,
-    pgpass, pre_stop, recovery, repository, server_log, topology, volume,
+    Environment, bucket_check, direct, first_backup, first_copy, hang, internal_tls, key_reload, own_image,
+    pgbackrest, pgpass, pre_stop, recovery, repository, server_log, topology, volume,
 };
 
 /// Mount path of a shard's backup volume, which is also the `path` in the topology's Database record.
@@ -267,7 +267,7 @@ impl<'a> Pooler<'a> {
             env.push(restore_command);
         }
         container.volume_mounts.get_or_insert_default().extend(self.shared_mounts());
-        internal_tls::server(container, &self.shard.pods)
+        internal_tls::server(first_backup::with_script(self.shard, container), &self.shard.pods)
     }
 
     /// The limit of shared memory, which equals the memory limit of PostgreSQL.
@@ -342,6 +342,7 @@ impl<'a> Pooler<'a> {
         }
         volumes.extend(key_reload::volume(self.shard).map(|(volume, _)| volume));
         volumes.extend(repository::authority(self.shard).map(|(volume, _)| volume));
+        volumes.extend(first_backup::volume(self.shard));
         volumes.extend(own_image::volume(self.pool));
         volumes.extend(direct::volume(self.shard));
         volumes.extend(topology::volumes(&self.shard.global_topology));

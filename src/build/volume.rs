@@ -74,6 +74,17 @@ pub fn executable_config_map(name: &str, config_map: String) -> Volume {
     Volume { name: name.to_owned(), config_map: Some(source), ..Volume::default() }
 }
 
+/// One key of a ConfigMap as a program, which is absent while the key is.
+pub fn optional_program(name: &str, config_map: String, key: &str, program: &str) -> Volume {
+    let source = ConfigMapVolumeSource {
+        name: config_map,
+        default_mode: Some(EXECUTABLE_MODE),
+        items: Some(vec![KeyToPath { key: key.to_owned(), path: program.to_owned(), mode: None }]),
+        optional: Some(true),
+    };
+    Volume { name: name.to_owned(), config_map: Some(source), ..Volume::default() }
+}
+
 /// An existing claim as a volume.
 pub fn claimed(name: &str, claim: String) -> Volume {
     let source = PersistentVolumeClaimVolumeSource { claim_name: claim, read_only: None };

@@ -28,9 +28,12 @@ fi
 pgbackrest --set="$name" --output=text --verbose verify >verified
 if ! grep -q "backup: $name, status: valid" verified || grep -q 'backup: .*status: invalid' verified; then
     echo "ERROR: backup $name cannot be read again: $(sed -n -e '/status: valid/d' -e 's/^ *backup: //p' verified)"
-    # Restores would prefer it to an older good one. pgBackRest refuses to remove its only full backup.
-    pgbackrest --set="$name" --repo1-retention-archive=9999999 expire 2>/dev/null ||
+    # Restores would prefer it to an older good one. pgBackRest refuses to remove its only backup.
+    if [[ $(backups | grep -o '"label":') == '"label":' ]]; then
         pgbackrest --set="$name" --annotation=job_id= --annotation=unreadable=true annotate
+    else
+        pgbackrest --set="$name" --repo1-retention-archive=9999999 expire
+    fi
     exit 1
 fi
 backups

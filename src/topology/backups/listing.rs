@@ -43,7 +43,7 @@ impl<'a> Listing<'a> {
         found == [&s3.bucket, &s3.region, &endpoint, &path].map(|value| Some(value.as_str()))
     }
 
-    /// The backups, oldest first, without those that have failed their verification.
+    /// The backups, oldest first, without a first one that has failed its verification.
     pub fn backups(self) -> Result<Vec<StoredBackup>, Fault> {
         let info = self.values("info").find_map(|json| serde_json::from_str::<Value>(json).ok());
         let stanza = &info.ok_or_else(|| self.unusable())?[0];

@@ -181,6 +181,7 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(privileges::shadowed_names_are_restored_safely, "A database with shadowed names is restored"),
     soak!(copies::a_slow_copy_resumes, "A backup and the first copy of an instance are slow"),
     soak!(recovery::every_offered_time_is_restored, "Offered times are restored after faults of the archive"),
+    long!(repository::an_interrupted_first_backup_is_repeated, "The first backup of a shard is interrupted"),
     long!(repository::a_lost_repository_is_started_again, "The repository is emptied"),
     long!(repository::backups_move_to_a_bucket, "Backups move from a volume to a bucket"),
     long!(copies::copies_are_compared, "The speed of copies, and that of plain pgBackRest"),

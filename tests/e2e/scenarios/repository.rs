@@ -1,11 +1,13 @@
-//! Repositories that are lost, or that move.
+//! Repositories that are unfinished, are lost, or move.
 
 use std::path::Path;
+use std::process::Command;
 
 use anyhow::{Context, bail, ensure};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 use kube::runtime::wait::await_condition;
+use multigres_crds::labels;
 use multigres_crds::v1alpha1::MultiShard;
 use testbed::{Node, Plugin};
 use tokio::time::timeout;
@@ -20,6 +22,26 @@ use crate::bench::{Bench, OPERATOR, STAYS};
 use crate::buckets::{files, serve_buckets};
 use crate::cluster::{Cluster, Manifest, PATIENCE, Seen, create_namespace};
 use crate::episode::Episode;
+use crate::throttle::Throttle;
+
+/// The first backup of a new shard is killed, which leaves a repository for data that no longer exists.
+pub async fn an_interrupted_first_backup_is_repeated(bench: &mut Bench) -> anyhow::Result<()> {
+    const KILL: &str = "kill -9 $(grep -lsxz 'backup:loca[l]' /proc/[0-9]*/cmdline | cut -d / -f 3)";
+    for manifest in [on_a_volume("interrupted"), in_a_bucket("interrupted")] {
+        clear_for(bench, &manifest).await?;
+        let (node, report) = (&bench.node, &bench.report);
+        let interrupt = async {
+            let mut throttle = Throttle::start(node, "backup", 1)?;
+            throttle.applies().await?;
+            node.exec(Command::new("sh").args(["-c", KILL])).await
+        };
+        let (cluster, _) = tokio::try_join!(Cluster::applied(node, report, manifest), interrupt)?;
+        let log = cluster.kubectl(&["logs", "-l", labels::POOL, "-c", "multipooler", "--tail=-1"]).await?;
+        ensure!(log.contains("stanza-create failed"), "no pooler has met the unfinished repository");
+        backed_up(&cluster).await?;
+    }
+    bench.discard_cluster().await
+}
 
 /// An emptied repository is reported, and a new instance does not start it with an empty database. The plugin starts
 /// it again from the running database.
@@ -152,10 +174,14 @@ pub fn copy_of(source: &Cluster, target: &str) -> Manifest {
 /// Replaces all clusters by this one and an S3 server. The caller must discard them, because the next cluster of the
 /// bench creates the namespace itself.
 pub async fn alone(bench: &mut Bench, manifest: Manifest) -> anyhow::Result<Cluster> {
+    clear_for(bench, &manifest).await?;
+    Cluster::applied(&bench.node, &bench.report, manifest).await
+}
+
+async fn clear_for(bench: &mut Bench, manifest: &Manifest) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
     create_namespace(&bench.node, manifest.namespace).await?;
-    serve_buckets(&bench.node.kubectl(), &bench.report).await?;
-    Cluster::applied(&bench.node, &bench.report, manifest).await
+    serve_buckets(&bench.node.kubectl(), &bench.report).await
 }
 
 /// A cluster with three instances, and backups in a bucket.

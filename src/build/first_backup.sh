@@ -1,0 +1,21 @@
+#!/bin/sh
+# Runs in place of `pgbackrest` for poolers. If one cannot create the repository of a new shard, this removes what an
+# earlier attempt has left, so that the next one can.
+set -eu
+PATH=${PATH#"${0%/*}:"}
+[ "${3:-}" = stanza-create ] || exec pgbackrest "$@"
+
+# The pooler holds the shard's lease for backups until this script ends, or for 10 s after a signal. No command may
+# outlive that, so the shell waits for the current one.
+trap 'exit 143' TERM
+stanza=$1 config=$2
+run() { timeout -s KILL 8 pgbackrest "$stanza" "$config" "$@"; }
+
+run stanza-create && exit
+files=$(run --recurse repo-ls archive && run --recurse repo-ls backup)
+# Each complete backup has a manifest, and each database that has had a primary is beyond timeline 1.
+if ! printf '%s\n' "$files" | grep -vE '/00000001[0-9A-F]{8}' | grep -qE '/(backup\.manifest|[0-9A-F]{8}\.history|[0-9A-F]{16})$'; then
+    run --recurse repo-rm archive/multigres
+    run --recurse repo-rm backup/multigres
+fi
+exit 1
