@@ -16,7 +16,7 @@ spec:
     - -c
     - |
       mkdir -p /data/buckets/backups /data/meta
-      serve() { exec versitygw "$@" --cert /tls/tls.crt --key /tls/tls.key posix --sidecar /data/meta /data/buckets; }
+      serve() { exec versitygw "$@" --keep-alive --cert /tls/tls.crt --key /tls/tls.key posix --sidecar /data/meta /data/buckets; }
       trap exit TERM
       serve --port :7071 --readonly &
       touch /data/settings
