@@ -60,6 +60,24 @@ pub fn successor<'v>(
     newest.filter(|voter| voter.recruited.is_some_and(|at| at.rule == rule)).ok_or(Refusal::OtherRule)
 }
 
+/// Checks that the `winner` of an abandoned election may become the primary after all. It may have acknowledged commits
+/// on its own timeline, so a longer WAL of the same rule must not outrank it. Voters with one count as absent.
+pub fn confirm(
+    cohort: &[Voter],
+    rule: (i64, i64),
+    policy: DurabilityPolicy,
+    winner: &str,
+) -> Result<(), Refusal> {
+    let own = cohort.iter().find(|voter| voter.pod == winner).and_then(|voter| voter.recruited);
+    let own = own.ok_or(Refusal::TooFew)?;
+    let mut cohort = cohort.to_vec();
+    for voter in &mut cohort {
+        voter.recruited.take_if(|at| at.rule == own.rule && at.lsn > own.lsn);
+    }
+    let is_first = successor(&cohort, rule, policy, winner)?.pod == winner;
+    is_first.then_some(()).ok_or(Refusal::OtherRule)
+}
+
 /// Reads a position in the WAL as PostgreSQL prints it, such as `1/A0000028`.
 pub fn lsn(text: &str) -> Option<u64> {
     let (high, low) = text.split_once('/')?;

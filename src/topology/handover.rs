@@ -11,7 +11,7 @@ use futures::FutureExt;
 use futures::future::join_all;
 use k8s_openapi::jiff;
 use multigres_crds::v1alpha1::DurabilityPolicy;
-use multigres_planner::succession::{Position, Voter, lsn, successor};
+use multigres_planner::succession::{Position, Voter, confirm, lsn, successor};
 use tokio::time::{sleep, timeout};
 
 use super::cohort::CohortLeader;
@@ -21,7 +21,7 @@ use super::proto::multigres::{
     RuleNumber, ShardRule, TermRevocation, Timestamp,
 };
 use super::registered::Registered;
-use super::roles::{ObservedPooler, cohort_leader};
+use super::roles::{ObservedPooler, cohort_leader, half_promoted};
 use super::{Error, sql};
 
 const RECRUIT: &str = "/consensus.MultiPoolerConsensus/Recruit";
@@ -189,8 +189,7 @@ pub async fn finish_promotion(
     order: &HandoverOrder,
     policy: DurabilityPolicy,
 ) -> Result<(), String> {
-    let found =
-        poolers.iter().find(|observed| observed.record().pod() == order.to && observed.is_half_promoted());
+    let found = half_promoted(poolers).filter(|observed| observed.record().pod() == order.to);
     let (found, rule) =
         found.and_then(|found| Some((found, found.rule()?))).ok_or("its state has changed")?;
     let leader = CohortLeader { pooler: found.record(), rule };
@@ -204,22 +203,11 @@ pub async fn finish_promotion(
         let bound = if pooler.pod() == order.to { DEMOTION } else { RECRUITMENT };
         voter(pooler, recruit(pooler.clone(), election.revocation.clone(), bound).await.ok())
     });
-    let mut cohort = join_all(recruits).await;
-    // The winner of the last election had every commit, and may have acknowledged more on its own timeline. So longer WAL
-    // of the former timeline does not count.
-    if found.is_promoted() && poolers.iter().all(|other| other.promised() <= found.promised()) {
-        let own = cohort.last().and_then(|own| own.recruited).ok_or("it was not recruited")?;
-        for position in cohort.iter_mut().flat_map(|voter| &mut voter.recruited) {
-            position.lsn = position.lsn.min(own.lsn);
-        }
-    }
-    let number = rule.rule_number.unwrap_or_default();
-    let chosen = successor(&cohort, (number.coordinator_term, number.leader_subterm), policy, &order.to);
-    let chosen = &chosen.map_err(|refusal| refusal.to_string())?.pod;
-    let primary = election.voters().find(|pooler| pooler.pod() == chosen).ok_or("it is not registered")?;
-    let next = CohortLeader { pooler: primary, rule: &election.rule_of(primary) };
-    let told: Vec<_> =
-        election.voters().filter(|pooler| pooler.pod() != chosen).map(|pooler| next.lead(pooler)).collect();
+    let (cohort, number) = (join_all(recruits).await, rule.rule_number.unwrap_or_default());
+    confirm(&cohort, (number.coordinator_term, number.leader_subterm), policy, &order.to)
+        .map_err(|refusal| refusal.to_string())?;
+    let next = CohortLeader { pooler: found.record(), rule: &election.rule_of(found.record()) };
+    let told: Vec<_> = election.standbys.iter().map(|pooler| next.lead(pooler)).collect();
     // The orchestrators see to a standby that was not told.
     let (promoted, _) = tokio::join!(election.promote(next, &cohort), join_all(told));
     promoted.map_err(|error| error.to_string())

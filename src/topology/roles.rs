@@ -93,7 +93,7 @@ impl ObservedPooler {
     }
 
     /// True if its PostgreSQL accepts writes. The pooler may refuse them nevertheless.
-    pub fn is_promoted(&self) -> bool {
+    fn is_promoted(&self) -> bool {
         self.status().is_some_and(|status| {
             status.postgres_ready && status.postgres_status() == PostgresStatus::Primary
         })
@@ -101,7 +101,7 @@ impl ObservedPooler {
 
     /// True if its promotion has ended before its rule was written, or has not got that far yet. It stays registered as a
     /// primary even after it was recruited again.
-    pub fn is_half_promoted(&self) -> bool {
+    fn is_half_promoted(&self) -> bool {
         (self.is_promoted() || self.record.r#type() == PoolerType::Primary)
             && self.term().is_some_and(|term| self.promised() > Some(term))
             && !self.claims_to_lead()
@@ -235,6 +235,15 @@ pub fn roles(
     }
 }
 
+/// The half-promoted pooler, unless another one has a newer rule, or may have been promoted after it.
+pub fn half_promoted(poolers: &[ObservedPooler]) -> Option<&ObservedPooler> {
+    poolers.iter().filter(|one| one.is_half_promoted()).find(|one| {
+        !poolers.iter().filter(|other| other.id() != one.id()).any(|other| {
+            other.term() > one.term() || (other.is_half_promoted() && other.promised() >= one.promised())
+        })
+    })
+}
+
 /// True if a shard has data, according to the current observations. Poolers that ran before leave their
 /// registrations.
 fn initialized(poolers: &[ObservedPooler], unseen: &[String]) -> Truth {
@@ -289,7 +298,7 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
     let cohort = leader.and_then(ObservedPooler::rule).map_or(&[][..], |rule| &rule.cohort_members);
     let leader_term = leader.and_then(ObservedPooler::term);
     let host = leader.map(|leader| leader.record.hostname.as_str());
-    let leader = leader.map(ObservedPooler::id);
+    let [leader, half_promoted] = [leader, half_promoted(poolers)].map(|one| one.map(ObservedPooler::id));
     let member = |observed: &ObservedPooler| {
         let id = observed.id();
         let role = if leader.as_ref() == Some(&id) { Role::Primary } else { Role::Standby };
@@ -310,7 +319,7 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
             stopped: observed.status().is_some_and(Status::is_stopped),
             has_taken_part: observed.is_member() && observed.term() <= leader_term,
             abandoned: role == Role::Standby && leader_term.is_some_and(|term| observed.is_abandoned(term)),
-            is_half_promoted: observed.is_half_promoted(),
+            is_half_promoted: half_promoted.as_ref() == Some(&id),
             unsure: observed.is_unsure(),
             id: id.into(),
         }

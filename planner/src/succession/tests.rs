@@ -190,3 +190,21 @@ fn positions_are_read_as_numbers() {
     assert!(lsn("0/FF") < lsn("0/100"));
     assert_eq!(["", "1", "1/", "x/1", "1/100000000"].map(lsn), [None; 5]);
 }
+
+#[test]
+fn a_winner_is_confirmed_only_by_a_quorum_that_is_not_ahead_of_it() {
+    let at = |term, lsn| Some(Position { rule: (term, 0), lsn });
+    for (positions, expected) in [
+        ([at(3, 5), at(3, 5), at(3, 4)], Ok(())),
+        ([at(3, 5), at(3, 9), at(3, 5)], Ok(())),
+        ([at(3, 5), at(3, 9), at(3, 9)], Err(Refusal::TooFew)),
+        ([at(3, 5), at(3, 9), None], Err(Refusal::TooFew)),
+        ([None, at(3, 5), at(3, 5)], Err(Refusal::TooFew)),
+        ([at(3, 5), at(4, 1), at(3, 5)], Err(Refusal::OtherRule)),
+        ([at(2, 5), at(3, 1), at(3, 1)], Err(Refusal::OtherRule)),
+    ] {
+        let voter = |(pod, recruited)| Voter { pod: String::from(pod), cell: String::new(), recruited };
+        let cohort: Vec<Voter> = "abc".chars().zip(positions).map(voter).collect();
+        assert_eq!(confirm(&cohort, (3, 0), DurabilityPolicy::AtLeast2, "a"), expected, "{positions:?}");
+    }
+}

@@ -435,3 +435,21 @@ fn an_instance_has_taken_part_once_it_has_promised_a_term() {
         assert_eq!(seen.term, Some(3));
     }
 }
+
+#[test]
+fn only_the_winner_of_the_last_election_counts_as_half_promoted() {
+    let promoted = |name, revoked_below_term| {
+        let mut observed = says(name, "a", 3, 1);
+        observed.answer.as_mut().unwrap().consensus_status.as_mut().unwrap().term_revocation =
+            Some(TermRevocation { revoked_below_term, ..TermRevocation::default() });
+        with_status(observed, |status| status.postgres_status = PostgresStatus::Primary.into())
+    };
+    for (other, expected) in [
+        (says("c", "a", 3, 1), Some("b")),
+        (says("c", "a", 5, 0), None),
+        (promoted("c", 5), Some("c")),
+        (promoted("c", 4), None),
+    ] {
+        assert_eq!(half_promoted(&[promoted("b", 4), other]).map(ObservedPooler::id), expected.map(id));
+    }
+}
