@@ -66,10 +66,10 @@ mod tests {
         let removed = "--recurse repo-rm archive/multigres\n--recurse repo-rm backup/multigres\n";
         for (list, expected) in [
             ("true", removed),
-            ("echo m/1F/backup.manifest.copy; echo m/17-1/0000000100000000", removed),
-            ("echo m/1F/backup.manifest; echo m/2F", ""),
-            ("echo m/17-1/00000002.history", ""),
-            ("echo m/17-1/0000000A00000001", ""),
+            ("echo multigres/1F/backup.manifest.copy; echo multigres/17-1/0000000100000000", removed),
+            ("echo multigres/1F/backup.manifest; echo multigres/2F", ""),
+            ("echo multigres/17-1/00000002.history", ""),
+            ("echo multigres/17-1/0000000A00000001", ""),
             ("[ $5 = archive ]", ""),
             ("[ $5 = backup ]", ""),
         ] {

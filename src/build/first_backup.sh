@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs in place of `pgbackrest` for poolers. If one cannot create the repository of a new shard, this removes what an
 # earlier attempt has left, so that the next one can.
-set -eu
+set -efu
 PATH=${PATH#"${0%/*}:"}
 [ "${3:-}" = stanza-create ] || exec pgbackrest "$@"
 
@@ -14,8 +14,13 @@ run() { timeout -s KILL 8 pgbackrest "$stanza" "$config" "$@"; }
 run stanza-create && exit
 files=$(run --recurse repo-ls archive && run --recurse repo-ls backup)
 # Each complete backup has a manifest, and each database that has had a primary is beyond timeline 1.
-if ! printf '%s\n' "$files" | grep -vE '/00000001[0-9A-F]{8}' | grep -qE '/(backup\.manifest|[0-9A-F]{8}\.history|[0-9A-F]{16})$'; then
-    run --recurse repo-rm archive/multigres
-    run --recurse repo-rm backup/multigres
-fi
+for file in $files; do
+    case $file in
+    */backup.manifest) exit 1 ;;
+    multigres/??-*/00000001*) ;;
+    multigres/??-*/*) exit 1 ;;
+    esac
+done
+run --recurse repo-rm archive/multigres
+run --recurse repo-rm backup/multigres
 exit 1
