@@ -41,7 +41,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
     let shard = &*shard;
     let pools = shard.pools.iter();
     let mut decision = Decision {
-        replicas: pools.map(|pool| (pool.name.clone(), shard.replicas(pool))).collect(),
+        replicas: pools.map(|pool| (pool.name.clone(), memory.replicas(shard, pool))).collect(),
         activity: Activity::of(shard),
         proven_roles: memory.proven.keep(shard),
         without_primary: memory.without_primary(shard.now),

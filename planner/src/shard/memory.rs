@@ -9,7 +9,7 @@ use super::proven::Proven;
 use super::readers::Told;
 use super::recover::Faults;
 use super::repair::{self, Losses};
-use super::{Action, Outcome, ShardState};
+use super::{Action, Outcome, Pool, ShardState};
 use crate::Moment;
 
 /// The memory of a shard.
@@ -19,6 +19,8 @@ pub struct ShardMemory {
     ended: BTreeSet<String>,
     /// Actions that have failed and are still proposed, in the order of their last attempts.
     failed: Vec<Action>,
+    /// Pools that the operator has shrunk, until an observation shows that their StatefulSets have ended the pods.
+    shrunk: BTreeSet<String>,
     /// Moment since which no primary has served writes.
     unled_since: Option<Moment>,
     pub(super) faults: Faults,
@@ -35,6 +37,9 @@ impl ShardMemory {
         match outcome {
             Outcome::Done => self.ended.extend(action.ended().into_iter().cloned()),
             Outcome::Failed => self.failed.push(action.clone()),
+        }
+        if let Action::Shrink { pool, .. } = action {
+            self.shrunk.insert(pool.clone());
         }
         self.faults.note(action, outcome, now);
         self.losses.note(action, outcome, now);
@@ -71,6 +76,9 @@ impl ShardMemory {
         for pod in &mut shard.pods {
             pod.terminating |= self.ended.contains(&pod.uid);
         }
+        self.shrunk.retain(|pool| {
+            shard.pods.iter().any(|pod| pod.pool == *pool && !pod.terminating && shard.is_leaving(pod))
+        });
         self.unled_since = (!shard.roles.is_led()).then(|| self.unled_since.unwrap_or(shard.now));
         self.tenure.update(shard);
         self.told.update(shard);
@@ -81,6 +89,12 @@ impl ShardMemory {
             self.faults.update(shard);
             repair::update(&mut self.losses, shard);
         }
+    }
+
+    /// The replicas of a pool's StatefulSet. If a removal were taken back at once, its pod would seem to stay, although
+    /// it may already be ending.
+    pub(super) fn replicas(&self, shard: &ShardState, pool: &Pool) -> i32 {
+        if self.shrunk.contains(&pool.name) { shard.existing(pool) } else { shard.replicas(pool) }
     }
 
     pub(super) fn without_primary(&self, now: Moment) -> Duration {

@@ -1,4 +1,4 @@
-//! Repairs an instance that was a member of its shard but no longer follows the primary.
+//! Repairs an instance that does not follow the primary. One that has never been a member is only restarted.
 //!
 //! - **Restart**: if PostgreSQL accepts no connections, the pod is restarted first. Its pooler may wait for a
 //!   PostgreSQL that was killed while it hung, and never start another one (Multigres v0.1.0). If there is no
@@ -81,6 +81,8 @@ struct Absence {
     replayed: String,
     /// Moment since which its pooler has been locked up.
     locked_up: Option<Moment>,
+    /// Moment since which its pooler has reported that PostgreSQL does not run.
+    stopped: Option<Moment>,
     /// End of the last rewind.
     rewound: Option<Moment>,
     /// True if the pooler rewinds its instance itself.
@@ -165,6 +167,7 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
         let absence = losses.absences.entry(pod.uid.clone()).or_insert_with(new);
         absence.note_progress(&member.replayed, now);
         absence.locked_up = member.is_locked_up.then(|| absence.locked_up.unwrap_or(now));
+        absence.stopped = member.stopped.then(|| absence.stopped.unwrap_or(now));
     }
     losses.restarted.retain(|_, at| now.since(*at) < RESTART_AGAIN);
     let is_beyond_rewind = |(pod, absence): &(&Pod, &Absence)| {
@@ -202,6 +205,15 @@ pub(super) fn propose(shard: &ShardState, ShardMemory { losses, .. }: &ShardMemo
         let is_due =
             |(pod, member, _): &(&Pod, &PoolerState, _)| member.stopped && may_restart(pod, Purpose::Revive);
         return losses.absent(shard).find(is_due).map(|(pod, ..)| Action::end(pod, Cause::Stopped));
+    }
+    // A new instance has nothing to rewind. Its first copy may have taken hours, so only the time after that counts.
+    let never_started = losses.absent(shard).find(|(pod, member, absence)| {
+        !member.has_taken_part
+            && absence.stopped.is_some_and(|since| shard.now.since(since) >= LOST_AFTER)
+            && may_restart(pod, Purpose::Restart)
+    });
+    if let Some((pod, ..)) = never_started {
+        return Some(Action::end(pod, Cause::Silent));
     }
     let (lost, absence) = losses.lost(shard)?;
     let pod = lost.name.clone();

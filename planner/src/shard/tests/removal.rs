@@ -46,6 +46,21 @@ fn replicas_are_kept_until_they_may_be_removed() {
     assert_eq!(replicas(ShardState { rewinding: Some("a-0".to_owned()), ..five() })["a"], 5);
 }
 
+#[test]
+fn a_removal_is_taken_back_only_after_its_pod_has_begun_to_end() {
+    for outcome in [Outcome::Done, Outcome::Failed] {
+        let mut passes = Passes { outcome, ..Passes::new(five(), |_| {}) };
+        assert_eq!(passes.during(0..1), "0: a to 4");
+        (passes.shard.pools[0].current, passes.shard.pools[0].desired) = (Some(4), 5);
+        assert_eq!(passes.at(1).replicas["a"], 4);
+        passes.shard.named("a-4").terminating = true;
+        assert_eq!(passes.at(2).replicas["a"], 5);
+    }
+    // A scale-down by somebody else is reverted at once.
+    let mut drifted = Passes::new(shard(), |shard| shard.pools[0].current = Some(1));
+    assert_eq!(drifted.at(0).replicas["a"], 2);
+}
+
 /// The new StatefulSet must have as many replicas as there are pods. Otherwise it would delete some of them at
 /// once.
 #[test]

@@ -123,6 +123,17 @@ fn an_instance_that_accepts_no_connections_is_first_restarted() {
 }
 
 #[test]
+fn a_new_instance_is_restarted_if_postgresql_does_not_start_after_its_first_copy() {
+    let mut passes = lost(|shard| {
+        shard.crash("a-0");
+        (shard.member("a-0").has_taken_part, shard.member("a-0").in_cohort) = (false, false);
+    });
+    assert_eq!(passes.during(0..1000), "");
+    passes.shard.stop("a-0");
+    assert_eq!(passes.during(1000..1700), "1060: restart a-0, 1660: restart a-0");
+}
+
+#[test]
 fn stopped_instances_without_a_primary_are_restarted_in_turn() {
     let stopped = |change: Change| {
         Passes::new(shard(), |shard| {

@@ -209,8 +209,13 @@ impl World {
     }
 }
 
+/// Number of random histories. `make soak ONLY=world` sets it.
+fn histories() -> u32 {
+    std::env::var("HISTORIES").map_or(2000, |number| number.parse().unwrap())
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 2000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: histories(), ..ProptestConfig::default() })]
 
     /// The judge checks each action, and each pod that a StatefulSet removes.
     #[test]
@@ -220,7 +225,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 500, max_global_rejects: u32::MAX, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: histories() / 4, max_global_rejects: u32::MAX, ..ProptestConfig::default() })]
 
     #[test]
     fn once_faults_stop_the_shard_reaches_its_spec(history in history(), wanted in sizes()) {

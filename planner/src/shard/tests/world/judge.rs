@@ -216,20 +216,23 @@ impl World {
     }
 
     /// True if two instances have faults that only the operator mends, or that nobody does. It repairs an instance only
-    /// while the rest of the cohort works. Stranded standbys count as one fault.
+    /// while the rest of the cohort works, and deletes a volume only beside two other copies. Stranded standbys count as one
+    /// fault.
     pub fn needs_a_person(&self) -> bool {
         let damage = |slot: &Slot| self.volumes.get(slot).and_then(|volume| volume.damage);
         let keeps_vote = |slot: Slot| self.is_present(slot) && self.pods[&slot].serving && self.votes(slot);
+        let is_unusable = |slot: &Slot| matches!(damage(slot), Some(Damage::Hopeless | Damage::Corrupt));
         let is_faulty = |slot: &&Slot| {
             damage(slot).is_some_and(|damage| damage != Damage::Stranded)
                 || self.pods.get(slot).is_some_and(|pod| pod.hangs)
                 || (self.cohort.contains(slot) && !self.returns(**slot))
-|| (self.cohort.contains(slot) && self.read_only == Some(slot.0) && !keeps_vote(**slot))
+                || (self.cohort.contains(slot) && self.read_only == Some(slot.0) && !keeps_vote(**slot))
                 // No standby can connect to a primary with a full volume.
                 || (self.fault == Some(HiddenFault::FullVolume) && !(self.works(**slot) && self.is_present(**slot)))
         };
         let is_stranded = self.cohort.iter().any(|slot| damage(slot) == Some(Damage::Stranded));
         let faults = self.registered.iter().filter(is_faulty).count();
         faults + usize::from(is_stranded) + usize::from(self.fault.is_some()) > 1
+            || (self.wanted_voters() < 3 && self.volumes.keys().any(is_unusable))
     }
 }
