@@ -43,6 +43,8 @@ pub struct PoolerState {
     pub streaming: bool,
     /// Position up to which a standby has replayed WAL. Empty if unknown.
     pub replayed: String,
+    /// True if it has too much of the primary's WAL left to replay for a handover.
+    pub is_behind: bool,
     /// True if it is in the primary's cohort, so that its copies of commits count.
     pub in_cohort: bool,
     /// True if PostgreSQL refuses the password with which it was started.

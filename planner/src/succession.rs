@@ -9,6 +9,9 @@ use std::collections::BTreeSet;
 
 use multigres_crds::v1alpha1::DurabilityPolicy;
 
+/// Most bytes of WAL that a successor may have left to replay, during which statements would wait.
+pub const MAX_LAG: u64 = 256 << 20;
+
 /// The end of an instance's WAL. A later rule outranks a longer WAL, so the fields are compared in this order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {

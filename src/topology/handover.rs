@@ -2,7 +2,8 @@
 //!
 //! A recruited primary drains, restarts as a standby, and answers that a planned failover is under way. So gateways
 //! hold statements until the next primary serves. If this process ends after any step, the orchestrators see a primary
-//! that has resigned, and elect one, unless the successor needs [`finish_promotion`].
+//! that has resigned, and elect one. But a pooler aborts the call that it is in. The next process then hands over again,
+//! or calls [`finish_promotion`].
 //! Only Multigres v0.1.0 has these methods.
 
 use std::time::Duration;
@@ -22,6 +23,7 @@ use super::proto::multigres::{
 };
 use super::registered::Registered;
 use super::roles::{ObservedPooler, cohort_leader, half_promoted};
+use super::rpc::BOUND;
 use super::{Error, sql};
 
 const RECRUIT: &str = "/consensus.MultiPoolerConsensus/Recruit";
@@ -35,8 +37,9 @@ const RECRUITMENT: Duration = Duration::from_secs(20);
 const PROMOTION: Duration = Duration::from_secs(40);
 /// Interval at which the standbys are asked if the primary has shut down.
 const STREAM_INTERVAL: Duration = Duration::from_millis(50);
-/// Most bytes of WAL that the successor may have left to replay, during which statements would wait.
-const MAX_LAG: u64 = 256 << 20;
+/// Ends the sessions of logical replication. PostgreSQL would not shut down before they have confirmed all changes.
+const END_CONSUMERS: &str = "select pg_catalog.pg_terminate_backend(active_pid) from pg_catalog.pg_replication_slots \
+     where active and database is not null";
 
 type Pooler = Registered<MultiPooler>;
 
@@ -71,9 +74,9 @@ impl<'a> Handover<'a> {
         let standbys: Vec<_> =
             following.collect::<Option<_>>().ok_or("a member of the cohort does not follow it")?;
         let target = standbys.iter().find(|observed| observed.record().pod() == order.to);
-        let replayed = target.and_then(|target| lsn(target.replayed())).ok_or("that pod does not vote")?;
-        let written = leader.pooler.id.as_ref().and_then(find).and_then(ObservedPooler::position);
-        if written.is_some_and(|written| written.lsn.saturating_sub(replayed) > MAX_LAG) {
+        let target =
+            target.filter(|target| lsn(target.replayed()).is_some()).ok_or("that pod does not vote")?;
+        if leader.pooler.id.as_ref().and_then(find).is_some_and(|primary| target.is_behind(primary)) {
             return Err("that pod is more than 256 MiB behind".to_owned());
         }
         let revocation = next_term(poolers, leader.pooler, leader.rule, order.at);
@@ -87,6 +90,9 @@ impl<'a> Handover<'a> {
     pub async fn carry_out(&self, policy: DurabilityPolicy) -> Result<String, String> {
         let rule = self.leader.rule.rule_number.unwrap_or_default();
         let rule = (rule.coordinator_term, rule.leader_subterm);
+        if let Err(error) = sql::execute(self.leader.pooler, END_CONSUMERS.to_owned(), BOUND).await {
+            tracing::warn!(%error, "consumers of changes may delay the handover");
+        }
         tracing::info!(from = self.order.from, to = self.order.to, "handover: recruiting the primary");
         // In a task of its own, the call continues whatever happens here.
         let demotion = tokio::spawn(recruit(self.leader.pooler.clone(), self.revocation.clone(), DEMOTION));

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use multigres_crds::v1alpha1::{DurabilityPolicy, Truth};
 use multigres_planner::roles::{HiddenFault, PoolerId, PoolerState, Role, Roles};
-use multigres_planner::succession::Position;
+use multigres_planner::succession::{MAX_LAG, Position, lsn};
 
 use super::cohort::CohortLeader;
 use super::poolers::LoginFailure;
@@ -130,6 +130,12 @@ impl ObservedPooler {
     /// The end of its WAL.
     pub fn position(&self) -> Option<Position> {
         self.answer.as_ref()?.consensus_status.as_ref()?.position()
+    }
+
+    /// True if it is known to have too much of a primary's WAL left to replay for a handover.
+    pub fn is_behind(&self, primary: &Self) -> bool {
+        let positions = primary.position().zip(lsn(self.replayed()));
+        positions.is_some_and(|(written, replayed)| written.lsn.saturating_sub(replayed) > MAX_LAG)
     }
 
     /// The host that it is configured to follow. Empty if there is none.
@@ -298,10 +304,10 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
     let cohort = leader.and_then(ObservedPooler::rule).map_or(&[][..], |rule| &rule.cohort_members);
     let leader_term = leader.and_then(ObservedPooler::term);
     let host = leader.map(|leader| leader.record.hostname.as_str());
-    let [leader, half_promoted] = [leader, half_promoted(poolers)].map(|one| one.map(ObservedPooler::id));
+    let [leader_id, half_promoted] = [leader, half_promoted(poolers)].map(|one| one.map(ObservedPooler::id));
     let member = |observed: &ObservedPooler| {
         let id = observed.id();
-        let role = if leader.as_ref() == Some(&id) { Role::Primary } else { Role::Standby };
+        let role = if leader_id.as_ref() == Some(&id) { Role::Primary } else { Role::Standby };
         let is_reader = observed.record.is_reader();
         // A former primary passes WAL on, so a reader may stream although it follows the wrong instance.
         let is_astray =
@@ -312,6 +318,7 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
             is_astray,
             streaming: observed.streams() && !is_astray,
             replayed: observed.replayed().to_owned(),
+            is_behind: leader.is_some_and(|leader| observed.is_behind(leader)),
             in_cohort: cohort.contains(&id),
             locked_out: observed.login_failure == Some(LoginFailure::WrongPassword),
             hidden_fault: observed.hidden_fault(),

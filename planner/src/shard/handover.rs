@@ -196,6 +196,10 @@ fn attempt(
     {
         return Some(Err(Wait::JustElected));
     }
+    // An attempt would be refused, and an eviction would stop writes until the WAL is replayed.
+    if is_behind(shard, to) {
+        return Some(Err(Wait::Behind(to.name.clone())));
+    }
     let handover = Action::HandOver { from: from.name.clone(), to: to.name.clone(), cause };
     attempts.is_none_or(|attempts| attempts.count < ATTEMPTS).then_some(Ok(handover))
 }
@@ -209,12 +213,18 @@ fn successor<'s>(shard: &'s ShardState, from: &Pod, chosen: Option<&str>) -> Opt
             && !pod.has_old_password
             && shard.pool_of(pod).is_some_and(|pool| !pool.is_read_only && pod.ordinal < pool.desired)
     };
-    let rank = |pod: &&Pod| (pod.outdated.is_some(), !is_preferred(shard, pod), pod.cell != from.cell);
+    let rank = |pod: &&Pod| {
+        (is_behind(shard, pod), pod.outdated.is_some(), !is_preferred(shard, pod), pod.cell != from.cell)
+    };
     shard.voters().filter(may_lead).min_by_key(rank)
 }
 
 fn primary(shard: &ShardState) -> Option<&Pod> {
     shard.pods.iter().find(|pod| shard.roles.primary.as_ref() == Some(&pod.name))
+}
+
+fn is_behind(shard: &ShardState, pod: &Pod) -> bool {
+    shard.roles.members.get(&pod.name).is_some_and(|member| member.is_behind)
 }
 
 fn is_preferred(shard: &ShardState, pod: &Pod) -> bool {

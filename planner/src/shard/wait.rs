@@ -55,6 +55,8 @@ pub enum Wait {
     Leaving(String),
     /// An instance does not follow the primary.
     NotFollowing(String),
+    /// The successor of the primary has too much WAL left to replay.
+    Behind(String),
     /// A member of the cohort has no pod.
     GoneMember(String),
     /// A pod has only just become ready.
@@ -141,6 +143,7 @@ impl fmt::Display for Wait {
             Self::NotReady(pod) => write!(f, "pod {pod} is not ready"),
             Self::Leaving(pod) => write!(f, "pod {pod} is being removed"),
             Self::NotFollowing(pod) => write!(f, "pod {pod} does not yet follow the primary"),
+            Self::Behind(pod) => write!(f, "pod {pod} must replay more WAL before it can become the primary"),
             Self::GoneMember(pod) => write!(f, "pod {pod} no longer exists, but is still in the cohort"),
             Self::JustReady(pod) => write!(f, "pod {pod} has only just become ready"),
             Self::Copies(pod) => write!(

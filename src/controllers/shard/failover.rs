@@ -103,7 +103,7 @@ async fn recover(cx: Arc<Context>, leader: Leader, pod: ObjectKey) {
 /// with the handover. True if the shard has a new primary by then.
 async fn is_handed_over(cx: &Context, shard: &MultiShard, leader: &Leader, pod: &ObjectKey) -> bool {
     let waits = |pod: Observed| pod.deleting && pod.has_label(labels::AWAITS_HANDOVER, "true");
-    let is_under_way = || cx.shards.with(shard, |known| known.task == Some(Task::Handover));
+    let is_under_way = || hands_over(cx, shard);
     while cx.objects.get(pod).is_some_and(waits) || is_under_way() {
         let Ok(global) = topology::of_shard(shard, cx).await else { break };
         let was_under_way = is_under_way();
@@ -117,6 +117,10 @@ async fn is_handed_over(cx: &Context, shard: &MultiShard, leader: &Leader, pod: 
         sleep(CALL_INTERVAL).await;
     }
     false
+}
+
+fn hands_over(cx: &Context, shard: &MultiShard) -> bool {
+    cx.shards.with(shard, |known| known.task == Some(Task::Handover))
 }
 
 async fn run_failover(cx: &Context, shard: &MultiShard, leader: &Leader, pod: &ObjectKey) {
@@ -165,6 +169,10 @@ impl Failover for ShardFailover<'_> {
     }
 
     async fn trigger(&self) -> Option<Vec<String>> {
+        // A primary that seemed to have ended may only have been busy.
+        if hands_over(self.cx, self.shard) {
+            return None;
+        }
         let cells = self.cells.lock().clone();
         for (index, cell) in cells.iter().enumerate() {
             match self.cx.topology.trigger_recovery(&self.global, cell).await {

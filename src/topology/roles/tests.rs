@@ -92,6 +92,20 @@ fn but(changed: ObservedPooler) -> Vec<ObservedPooler> {
 }
 
 #[test]
+fn a_standby_is_behind_if_it_lacks_more_than_256_mib() {
+    let mut primary = says("a", "a", 3, 1);
+    let consensus = primary.answer.as_mut().unwrap().consensus_status.as_mut().unwrap();
+    consensus.current_position.as_mut().unwrap().lsn = "1/10000001".to_owned();
+    for (replayed, expected) in [("1/0", true), ("1/1", false), ("2/0", false), ("", false)] {
+        let standby = with_status(says("b", "a", 3, 1), |status| {
+            status.replication_status.as_mut().unwrap().last_replay_lsn = replayed.to_owned();
+        });
+        let roles = roles(&[primary.clone(), standby], [], AtLeast2);
+        assert_eq!(roles.members["pod-b"].is_behind, expected, "{replayed}");
+    }
+}
+
+#[test]
 fn the_primary_and_its_ability_to_write_are_found() {
     let fenced = |status: &mut Status| status.postgres_ready = false;
     let in_recovery = |status: &mut Status| status.postgres_status = PostgresStatus::Standby.into();

@@ -58,6 +58,10 @@ pub async fn clients_reach_postgresql_directly(bench: &mut Bench) -> anyhow::Res
         psql -XAt "$0" -c 'select pg_is_in_recovery()'
         pg_dump --table=journal "$0" | grep -c '^COPY public.journal'
         pg_recvlogical --dbname="$0" --slot=changes --create-slot
+        psql -Xq "$0" -c 'update journal set number = 0 where number = 0'
+        end=$(psql -XAt "$0" -c 'select pg_current_wal_lsn()')
+        pg_recvlogical --dbname="$0" --slot=changes --start --endpos="$end" --file=- | grep -c 'UPDATE: number.*:0'
+        sleep 1
         pg_recvlogical --dbname="$0" --slot=changes --drop-slot"#;
     let (cluster, _) = bench.cluster().await?;
     let episode = Episode::begin(cluster, "direct access, and a statement of 32 s").disrupting_none();
@@ -68,7 +72,7 @@ pub async fn clients_reach_postgresql_directly(bench: &mut Bench) -> anyhow::Res
     let uri = Connection::made(cluster.client(), &cluster.manifest).await?.direct.context("no uri_direct")?;
     let client = seen.standby().context("no standby")?;
     let output = cluster.exec(&client, &["sh", "-c", CLIENTS, &uri]).await?;
-    ensure!(output == "f\n1\n", "{output}");
+    ensure!(output == "f\n1\n1\n", "{output}");
     cluster.change(&[(STAYS_WITH_DIRECT_ACCESS, STAYS)]).await?;
     slow.await?.context("the gateway limits statements")?;
     episode.end(cluster).await

@@ -6,7 +6,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use serde_json::json;
 
-use super::failover::another_primary;
+use super::failover::{another_primary, primary};
 use super::readers::READERS;
 use super::rollout::rolled_out;
 use crate::bench::{Bench, STAYS, delete_namespace, two_cells};
@@ -51,12 +51,14 @@ pub async fn request(cluster: &Cluster, from: &str, to: &str) -> anyhow::Result<
     cluster.show(&["patch", "multigrescluster", name, "--type=merge", "-p", &request]).await.map(drop)
 }
 
-/// Two voters in two cells are rolled out although they are only two, and the primary returns to its preferred cell.
+/// Two voters in two cells hand over beside a stalled consumer of changes. They are rolled out although they are only two,
+/// and the primary returns to its preferred cell.
 pub async fn two_voters_are_rolled_out(bench: &mut Bench) -> anyhow::Result<()> {
     let pools = [("replica", "us-east-1", "east"), ("replica", "us-west-2", "west")];
     let mut cluster =
         Cluster::online(&bench.node, &bench.report, with_pools("MULTI_CELL_AT_LEAST_2", &pools)).await?;
     let episode = Episode::begin(&cluster, "switchovers between two voters");
+    stall_a_consumer(&cluster).await?;
     switch_in_turns(&cluster, soak::repeats().max(4)).await?;
     episode.end(&cluster).await?;
 
@@ -74,6 +76,16 @@ pub async fn two_voters_are_rolled_out(bench: &mut Bench) -> anyhow::Result<()> 
     patients.finish(&cluster.report, "a rollout of two voters, and a failback").await?;
     drop(cluster);
     delete_namespace(&bench.node, NAMESPACE).await
+}
+
+/// Starts a consumer of the primary's changes that confirms none. With two voters, nobody else could end the wait for it.
+async fn stall_a_consumer(cluster: &Cluster) -> anyhow::Result<()> {
+    const STALL: &str = r#"PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE"); export PGPASSWORD
+        pg_recvlogical --dbname="$0" --slot=stalled --create-slot
+        pg_recvlogical --dbname="$0" --slot=stalled --start --no-loop --file=/dev/null >/dev/null 2>&1 &
+        until psql -XAt "$0" -c 'select active from pg_replication_slots' | grep -q t; do kill -0 $!; sleep 1; done
+        kill -STOP $!"#;
+    cluster.exec(&primary(cluster).await?, &["sh", "-ec", STALL, &cluster.local_url()]).await.map(drop)
 }
 
 /// The sample with a durability policy, and with pools of one instance: their types, cells and names.

@@ -40,6 +40,18 @@ fn the_best_standby_takes_over() {
 }
 
 #[test]
+fn no_attempt_is_spent_on_a_standby_that_is_behind() {
+    for cause in [outdate_primary as Change, drain, |shard| request(shard, None)] {
+        let mut passes = Passes::new(shard(), cause);
+        passes.shard.member("a-0").is_behind = true;
+        passes.shard.member("b-0").is_behind = true;
+        assert_eq!(passes.during(0..100), "");
+        passes.shard.member("b-0").is_behind = false;
+        assert_eq!(passes.during(100..101), "100: hand over to b-0");
+    }
+}
+
+#[test]
 fn the_primary_is_evicted_after_three_failed_handovers() {
     let mut passes = Passes::new(shard(), outdate_primary);
     assert_eq!(passes.during(0..30), "0: hand over to a-0, 10: hand over to a-0, 20: hand over to a-0");
