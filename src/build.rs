@@ -7,6 +7,7 @@
 //! `object`.
 
 pub mod bucket_mark;
+pub mod direct;
 pub mod internal_tls;
 pub mod ports;
 pub mod ranges;
@@ -14,7 +15,6 @@ pub mod secrets;
 
 mod bucket_check;
 mod container;
-mod direct;
 mod first_backup;
 mod first_copy;
 mod hang;

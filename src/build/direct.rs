@@ -28,11 +28,15 @@ fi
 pub fn hosts(shard: &MultiShard) -> Option<String> {
     let (spec, namespace) = (&shard.spec, &shard.namespace().unwrap_or_default());
     spec.direct_access.as_ref()?;
-    let hosts = spec.voting_pools().flat_map(|pool| {
+    let voters = spec.voting_pools().flat_map(|pool| {
         let set = spec.names().pool(&pool.name);
-        (0..pool.replicas).map(move |at| format!("{}.{namespace}.svc:{POSTGRES}", names::instance(&set, at)))
+        (0..pool.replicas).map(move |at| names::instance(&set, at))
     });
-    Some(hosts.collect::<Vec<_>>().join(","))
+    let mut pods: Vec<String> = voters.collect();
+    // The handover of a primary that leaves may wait for hours.
+    let primary = shard.status.as_ref().and_then(|status| status.primary.clone());
+    pods.extend(primary.filter(|primary| !pods.contains(primary)));
+    Some(pods.iter().map(|pod| format!("{pod}.{namespace}.svc:{POSTGRES}")).collect::<Vec<_>>().join(","))
 }
 
 /// The volume with the certificate.

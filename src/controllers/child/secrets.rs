@@ -17,7 +17,7 @@ use rand::distr::Alphanumeric;
 use super::objects::remove_owner;
 use crate::api_error;
 use crate::apply::{Applied, ApplyError, Cached, OwnerReference};
-use crate::build::Manifest;
+use crate::build::{Manifest, direct};
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -44,12 +44,12 @@ pub fn may_exist(object: &impl StoredObject, cx: &Context, name: &str) -> bool {
     !cx.objects.is_complete("Secret") || cx.objects.get(&key).is_some()
 }
 
-/// Digest of the shard's generation and the versions of these Secrets. None if one of them is not cached, so that
-/// it must be read.
+/// Digest of the shard's generation, its direct addresses, and the versions of these Secrets. None if one of them is not
+/// cached, so that it must be read.
 pub fn secrets_digest(shard: &MultiShard, cx: &Context, names: &[String]) -> Option<u64> {
     let namespace = shard.namespace_str();
     let mut hasher = DefaultHasher::new();
-    shard.metadata.generation.hash(&mut hasher);
+    (shard.metadata.generation, direct::hosts(shard)).hash(&mut hasher);
     for name in names {
         cx.objects.get(&ObjectKey::new("Secret", namespace, name))?.content.hash(&mut hasher);
     }

@@ -105,7 +105,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         wanted.push(WantedRole::of_exporter(password.ok()));
     }
     let protection = protection(&shard.spec);
-    let digest = digest(record, &wanted, &connections, &protection);
+    let digest = digest(shard, record, &wanted, &connections, &protection);
     if let Some(checked) = checked.filter(|checked| checked.digest == digest) {
         remember(Some(CheckedLogins { secrets: state.filter(|_| troubles.is_empty()), ..checked }));
         return LoginReport { roles: None, troubles };
@@ -224,14 +224,16 @@ async fn change(
 /// Digest of everything that determines the roles and their connection Secrets. The Secrets themselves are
 /// included, so that edits are detected.
 fn digest(
+    shard: &MultiShard,
     record: &DatabaseRecord,
     wanted: &[WantedRole<'_>],
     connections: &[Option<SecretData>],
     protection: &str,
 ) -> u64 {
     let mut hasher = DefaultHasher::new();
+    let form = role_connection(shard, record, "", None).body;
     // These are plain data, so serialization cannot fail.
-    serde_json::to_string(&(record, connections, protection)).unwrap_or_default().hash(&mut hasher);
+    serde_json::to_string(&(record, form, connections, protection)).unwrap_or_default().hash(&mut hasher);
     for role in wanted {
         (role.name, &role.password).hash(&mut hasher);
     }
@@ -242,11 +244,31 @@ fn digest(
 mod tests {
     use super::*;
 
+    fn shard() -> MultiShard {
+        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
+        multigres_crds::resolve::shards(&cluster).next().unwrap()
+    }
+
+    #[test]
+    fn other_direct_addresses_change_the_digest() {
+        let changes: [fn(&mut MultiShard); 3] = [
+            |shard| shard.spec.direct_access = serde_json::from_str("{}").unwrap(),
+            |shard| shard.spec.pools[0].replicas += 1,
+            |shard| shard.status.get_or_insert_default().primary = Some("one-that-leaves".to_owned()),
+        ];
+        let (mut shard, record) = (shard(), DatabaseRecord::default());
+        for (index, change) in changes.into_iter().enumerate() {
+            let before = digest(&shard, &record, &[], &[], "");
+            change(&mut shard);
+            assert_ne!(digest(&shard, &record, &[], &[], ""), before, "{index}");
+        }
+    }
+
     #[test]
     fn an_edited_connection_secret_changes_the_digest() {
-        let record = DatabaseRecord::default();
+        let (shard, record) = (shard(), DatabaseRecord::default());
         let data = |host: &str| Some(SecretData::from([("host".to_owned(), ByteString(host.into()))]));
-        let digest = |connection: Option<SecretData>| digest(&record, &[], &[connection], "");
+        let digest = |connection: Option<SecretData>| digest(&shard, &record, &[], &[connection], "");
         assert_eq!(digest(data("a")), digest(data("a")));
         for edited in [data("b"), Some(SecretData::new()), None] {
             assert_ne!(digest(edited), digest(data("a")));
