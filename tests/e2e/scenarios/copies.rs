@@ -157,6 +157,8 @@ async fn fill(cluster: &Cluster, tables: usize, rows: usize) -> anyhow::Result<(
          end loop; end $$"
     );
     cluster.local_sql(&pod, &create).await?;
+    // Otherwise, autovacuum would write all pages again during the first copy.
+    cluster.local_sql(&pod, "vacuum (freeze, analyze)").await?;
     cluster.local_sql(&pod, "checkpoint").await?;
     archive(cluster, &pod).await?;
     cluster.settled().await.map(drop)

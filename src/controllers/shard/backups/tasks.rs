@@ -19,6 +19,7 @@ use tokio::time::sleep;
 use super::memory::{Backups, TaskHandle};
 use super::pooler;
 use super::records::{Records, in_words};
+use crate::controllers::runtime::intervals::POLL_INTERVAL;
 use crate::election::Fence;
 use crate::events::{EventReason, Events};
 use crate::status::progress;
@@ -138,15 +139,23 @@ impl TaskContext {
         let (clock, name) = (self.records.clock, &order.reference.name);
         let began = clock.moment();
         let (mut led, mut written) = (began, began);
+        // Each pooler runs several programs for its status, which slows the copy. So a running one needs no new roles.
+        let mut known: Option<Roles> = None;
         loop {
             sleep(LOOK_INTERVAL).await;
-            let (roles, now) = (self.topology.roles(&self.global, &self.shard).await, clock.moment());
+            let recent = known.take().filter(|_| clock.moment().since(led) < POLL_INTERVAL);
+            let is_fresh = recent.is_none();
+            let roles = match recent {
+                Some(roles) => roles,
+                None => self.topology.roles(&self.global, &self.shard).await,
+            };
+            let now = clock.moment();
             // Busy poolers may not prove that writes are served.
             let is_led = roles.is_led()
                 || (roles.primary.is_some() && roles.term.is_some() && roles.serving_writes != Truth::False);
-            if is_led {
+            if is_led && is_fresh {
                 led = now;
-            } else if now.since(led) < UNLED {
+            } else if !is_led && now.since(led) < UNLED {
                 continue;
             }
             let record = self.records.stores.backups.get(&order.reference);
@@ -156,6 +165,7 @@ impl TaskContext {
             }
             match self.topology.look_at_backup(&self.global, &attempt).await {
                 Ok(Run::Running(output)) => {
+                    known = Some(roles);
                     if now.since(written)
                         >= (now.since(began) / 20).clamp(PROGRESS_INTERVALS.0, PROGRESS_INTERVALS.1)
                     {
@@ -168,6 +178,8 @@ impl TaskContext {
                     continue;
                 }
                 Ok(Run::Done(backup)) => return self.complete(order, &backup).await,
+                // A failover may be the cause.
+                _ if !is_fresh => continue,
                 Ok(Run::Failed(why)) => {
                     tracing::warn!(record = name, why, "no backup");
                     let may_repeat = || self.backups.known(&self.uid, |known| known.may_repeat(&part.job_id));
