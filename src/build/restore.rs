@@ -114,7 +114,7 @@ fn target(target: Option<&RestoreTarget>) -> Vec<String> {
     let options = match (time, lsn, name, backup) {
         (Some(time), ..) => {
             let time = time.0.strftime("%Y-%m-%d %H:%M:%S%.6f+00");
-            vec!["--type=time".to_owned(), format!("--target={time}")]
+            vec!["--type=time".to_owned(), format!("--target={time}"), "--target-exclusive".to_owned()]
         }
         (_, Some(lsn), ..) => vec!["--type=lsn".to_owned(), format!("--target={lsn}")],
         (_, _, Some(name), _) => {

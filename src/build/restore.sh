@@ -305,6 +305,12 @@ clear() {
         pgbackrest --output=json --log-level-console=off info | grep -o "\"job_id\":\"${JOB_ID%-*}[^\"]*\"" |
             grep -cvF "\"$JOB_ID\"" || true
     )
+    if [ ! -f "$STATE/damaged" ] && grep -q 'missing stanza data' "$STATE/info"; then
+        files=$(pgbackrest --recurse repo-ls backup)
+        case $files in
+        */backup.manifest*) refuse 'the repository of the new database has other backups already' ;;
+        esac
+    fi
     if [ -f "$STATE/damaged" ] || grep -q 'no valid backups\|missing stanza data' "$STATE/info" ||
         { [ "$all" != 0 ] && [ "$all" = "$former" ]; }; then
         pgbackrest stop

@@ -110,7 +110,12 @@ fn the_restore_target_becomes_options_of_pgbackrest() {
         (json!(null), &["--type=default"][..]),
         (
             json!({"time": "2026-11-30T16:03:00.5+02:00"}),
-            &["--type=time", "--target=2026-11-30 14:03:00.500000+00", "--target-action=promote"],
+            &[
+                "--type=time",
+                "--target=2026-11-30 14:03:00.500000+00",
+                "--target-exclusive",
+                "--target-action=promote",
+            ],
         ),
         (json!({"lsn": "0/3000000"}), &["--type=lsn", "--target=0/3000000", "--target-action=promote"]),
         (json!({"name": "noon"}), &["--type=name", "--target=noon", "--target-action=promote"]),

@@ -14,6 +14,7 @@ const PGBACKREST: &str = r#"case $* in
 *json*) cat json ;;
 info | '--log-level-console=off info') cat info ;;
 verify) cat verify ;;
+*repo-ls*) [ ! -f files ] || cat files ;;
 *' restore') [ ! -f restore ] || { cat restore; exit 75; } ;;
 *' backup') echo "$*" >>asked; touch made ;;
 *) echo "$*" >>asked ;;
@@ -123,6 +124,14 @@ fn a_repository_is_deleted_only_if_it_contains_no_backup() {
 fn a_partial_repository_of_an_interrupted_pod_is_deleted() {
     let ended = backup(&[("info", "status: error (missing stanza data)"), ("data/restore/clear.done", "")]);
     assert!(ended.asked.contains("stanza-delete"), "{}", ended.asked);
+}
+
+#[test]
+fn backups_without_their_list_are_not_deleted() {
+    let files = "multigres/20261130-020003F/backup.manifest";
+    let ended = backup(&[("info", "status: error (missing stanza data)"), ("files", files)]);
+    assert_eq!(ended.asked, "");
+    assert!(ended.last_words.contains("has other backups already"), "{}", ended.last_words);
 }
 
 /// Damaged WAL is recognized by the messages of PostgreSQL, and a check of all indexes takes long.

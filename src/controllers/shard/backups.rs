@@ -18,6 +18,7 @@ use kube::runtime::reflector::ObjectRef;
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus};
+use multigres_planner::backup::survey::Chain;
 use multigres_planner::backup::{abandoned, counted, expiry, part};
 use multigres_planner::shard::{Activity, BackupRequest, BackupStep, BackupWait, Backups, ShardState};
 
@@ -135,6 +136,8 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
     repository::close_gap(shard, cx, state, &found).await;
     if may_expire
         && !is_moving(shard)
+        // The newest backup may be of an abandoned timeline, and must not displace the one that restores.
+        && found.chain != Chain::NoBackup
         && let Some(expiry) = surplus(shard, cx, &found.survey.backups)
         && !mark::check(shard, cx, roles, true).await
         && mark::is_confirmed(shard, cx)

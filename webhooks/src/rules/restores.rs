@@ -15,7 +15,7 @@ use multigres_crds::v1alpha1::{
     ShardBackup,
 };
 
-use self::range::{Unreachable, begin_of, last_moment, position, unreachable};
+use self::range::{Unreachable, begin_of, last_moment, offers_nothing, position, unreachable};
 use crate::document::path::Path;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
@@ -197,8 +197,11 @@ fn source_is_there(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             shards::match_the_source(path, restore, report);
         }
         let target = restore.from.target.clone().unwrap_or_default();
+        let name = quote(&restore.database.template.name);
+        if target.time.is_none() && target.backup.is_none() && offers_nothing(restore) {
+            report.warn(format!("{name}: the restore may fail or lack commits; see BackedUp of its source"));
+        }
         if let Some(end) = last_moment(restore).filter(|_| target == RestoreTarget::default()) {
-            let name = quote(&restore.database.template.name);
             report.warn(format!(
                 "{name}: its source can be restored only up to {end}; set restoreFrom.target.time"
             ));

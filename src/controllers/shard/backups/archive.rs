@@ -28,7 +28,7 @@ pub struct Archive {
     has_worked: bool,
     /// The segment that cannot be archived, and the time since which archiving has failed.
     failed: Option<(String, Moment)>,
-    /// The smallest size of the current backlog, and the time at which it was reached.
+    /// The size below which the current backlog makes progress, and the time of its last progress.
     backlog: Option<(u32, Moment)>,
 }
 
@@ -46,8 +46,14 @@ impl Archive {
         self.has_worked |= failed.is_none();
         let since = self.failed.as_ref().map_or(now, |(_, since)| *since);
         self.failed = failed.map(|segment| (segment, since));
-        let smallest = self.backlog.filter(|(smallest, _)| *smallest <= backlog);
-        self.backlog = (backlog > 0).then(|| smallest.unwrap_or((backlog, now)));
+        self.backlog = match self.backlog {
+            _ if backlog == 0 => None,
+            // Once nothing waits for it, it may grow for hours. It counts again as soon as it shrinks.
+            Some((mark, since)) if backlog >= mark => {
+                Some((if now.since(since) < STALLED { mark } else { backlog }, since))
+            }
+            _ => Some((backlog, now)),
+        };
     }
 
     /// True if the last attempt of the archiver has failed.
@@ -125,9 +131,9 @@ mod tests {
     #[test]
     fn a_backlog_counts_while_it_shrinks() {
         let mut archive = Archive::default();
-        for (at, backlog, counts) in
-            [(0, 9, true), (9, 8, true), (18, 20, true), (19, 8, false), (20, 0, false), (21, 30, true)]
-        {
+        let wavering = [(0, 9, true), (9, 8, true), (18, 20, true), (19, 8, false), (20, 0, false)];
+        let draining = [(21, 1, true), (40, 900, false), (41, 800, true), (50, 400, true), (59, 1, true)];
+        for (at, backlog, counts) in [wavering, draining].concat() {
             archive.record_check(Archiver { backlog, failed: None }, minute(at));
             assert_eq!(archive.backlog(minute(at)).is_some(), counts, "{at}");
         }

@@ -96,8 +96,9 @@ async fn overtake(cx: &Context, record: &MultigresBackup, now: Timestamp) {
     }
 }
 
+/// A backup after a gap is for one shard, and does not count for a user's schedule with the same name.
 fn is_of(record: &MultigresBackup, schedule: &BackupSchedule) -> bool {
-    record.spec.schedule.as_ref() == Some(&schedule.name)
+    record.spec.schedule.as_ref() == Some(&schedule.name) && !record.labels().contains_key(labels::SHARD)
 }
 
 fn has_ended(record: &MultigresBackup) -> bool {

@@ -51,6 +51,10 @@ fn out_of_range(restore: &Restore<'_>, time: Timestamp, now: &Known<Timestamp>) 
     let next = ranges.iter().find(|range| range.from.0 > time);
     let problem = match (previous, next) {
         _ if is_future(time, now) => "in the future",
+        (None, None) if offers_nothing(restore) => {
+            let name = restore.name();
+            return Some(format!("no time of {name} can be restored now; see its condition BackedUp"));
+        }
         (None, None) => return None,
         (Some(range), _) if range.until.as_ref().is_none_or(|until| time <= until.0) => return None,
         (None, Some(_)) => "before the earliest moment that can be restored",
@@ -64,6 +68,11 @@ fn out_of_range(restore: &Restore<'_>, time: Timestamp, now: &Known<Timestamp>) 
         format!("{} can be restored to any moment {}", restore.name(), nearest.join(", or "))
     };
     Some(format!("{time} is {problem}; {advice}"))
+}
+
+/// True if a source has or had backups, but no time can be restored from them.
+pub(super) fn offers_nothing(restore: &Restore<'_>) -> bool {
+    restore.backups().is_some_and(|backups| backups.last_successful.is_some()) && ranges(restore).is_empty()
 }
 
 /// The times to which a source can be restored, oldest first. An older operator wrote only `earliestRecoverable`.

@@ -196,6 +196,19 @@ fn only_recoverable_times_are_offered() {
 }
 
 #[test]
+fn no_time_is_accepted_while_none_is_offered() {
+    let restore = |target: Value, backups: &Value| {
+        found("R01", &edited(small(), &from(orders(target))), None, &prod_with_status(backups))
+    };
+    let (lost, unknown) = (json!({"count": 0, "lastSuccessful": END}), json!({"count": 0}));
+    assert_eq!(restore(json!({"time": END}), &lost), [format!("Invalid {PATH}.target.time")]);
+    assert!(restore(json!({}), &lost)[0].contains("may fail or lack commits"));
+    for target in [json!({"time": END}), json!({})] {
+        assert!(restore(target, &unknown).is_empty());
+    }
+}
+
+#[test]
 fn a_restore_must_not_write_into_its_source() {
     let s3 = |prefix: &str| json!({"bucket": "b", "region": "r", "keyPrefix": prefix});
     let own = edit("/spec", "/backup", json!({"s3": s3("a")}));
