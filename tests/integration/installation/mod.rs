@@ -6,12 +6,14 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::Client;
+use kube::api::{ApiResource, DynamicObject, GetParams, TypeMeta};
+use kube::core::Request;
+use kube::{Client, Resource};
 use multigres_crds::schema;
 use testbed::evidence::Evidence;
 use testbed::{ControlPlane, Kubectl, Options, ProcessEnded};
@@ -312,12 +314,41 @@ impl Namespace<'_> {
         what: &str,
         holds: impl Fn(&serde_json::Value) -> bool,
     ) -> serde_json::Value {
-        let attempt = || async { self.get(kind, name).await.filter(|object| holds(object)) };
+        // kubectl knows all names of kinds, but polling with it would take a fifth of the tests' CPU time.
+        let (client, path) = (self.client(), OnceLock::new());
+        let attempt = || async {
+            let object = if let Some(path) = path.get() {
+                read_again(&client, path, name).await?
+            } else {
+                let object = self.get(kind, name).await?;
+                path.get_or_init(|| collection_of(&object));
+                object
+            };
+            holds(&object).then_some(object)
+        };
         match eventually(&format!("{kind} {name}: {what}"), attempt).await {
             Ok(object) => object,
             Err(error) => panic!("{error}; it is now {:#}", self.get(kind, name).await.unwrap_or_default()),
         }
     }
+}
+
+/// The path of the objects of one kind and namespace.
+fn collection_of(object: &serde_json::Value) -> Request {
+    let types: TypeMeta = serde_json::from_value(object.clone()).unwrap();
+    let resource = ApiResource::from_gvk(&types.try_into().unwrap());
+    Request::new(DynamicObject::url_path(&resource, object["metadata"]["namespace"].as_str()))
+}
+
+/// An object as kubectl prints it, or None if it does not exist.
+async fn read_again(client: &Client, collection: &Request, name: &str) -> Option<serde_json::Value> {
+    let request = collection.get(name, &GetParams::default()).unwrap();
+    let mut object: serde_json::Value = match client.request(request).await {
+        Err(kube::Error::Api(status)) if status.code == 404 => return None,
+        answer => answer.unwrap(),
+    };
+    object["metadata"].as_object_mut()?.remove("managedFields");
+    Some(object)
 }
 
 /// Repeats an attempt until it returns a value. The pauses grow, because the attempts of a long wait would take the
