@@ -19,6 +19,8 @@ const PG_CTL_FILE: &str = "pg_ctl";
 const PG_CTL: &str = include_str!("parameters/pg_ctl.sh");
 /// Another script on that path, which makes rewinds safe in PostgreSQL 15.
 const PG_REWIND: (&str, &str) = ("pg_rewind", include_str!("parameters/pg_rewind.sh"));
+/// A third one, which makes pgctld's checks of PostgreSQL cheap, and the programs that it stands for.
+const STATUS: (&str, [&str; 2]) = (include_str!("parameters/status.sh"), ["pg_isready", "psql"]);
 
 /// True if the servers of a shard start with the script. Before revision 3, only shards with parameters do so.
 /// Since then, all of them do, because the retained data of a deleted database may need higher limits than
@@ -34,7 +36,11 @@ pub fn files(shard: &MultiShardSpec) -> Vec<(&'static str, String)> {
     }
     let [file, (name, script)] = included(&shard.parameters);
     let script = if shard.certificate().is_some() { direct::with_tls(&script) } else { script };
-    vec![file, (name, script), (PG_REWIND.0, PG_REWIND.1.to_owned())]
+    let mut files = vec![file, (name, script), (PG_REWIND.0, PG_REWIND.1.to_owned())];
+    if shard.pods.has(Feature::Watchdog) {
+        files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
+    }
+    files
 }
 
 fn included(parameters: &StringMap) -> [(&'static str, String); 2] {
@@ -104,6 +110,33 @@ track_commit_timestamp setting:       off
     fn program(path: &Path, script: &str) {
         fs::write(path, script).unwrap();
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    #[test]
+    fn only_the_checks_of_pgctld_go_without_a_login() {
+        let directory = tempfile::tempdir().unwrap();
+        let at = |name: &str| directory.path().join(name);
+        for (folder, script) in [("etc", STATUS.0), ("bin", "#!/bin/sh\necho \"$PGPASSWORD $PGPASSFILE $*\"")]
+        {
+            fs::create_dir(at(folder)).unwrap();
+            for name in STATUS.1 {
+                program(&at(folder).join(name), script);
+            }
+        }
+        fs::write(at("PG_VERSION"), "17\n").unwrap();
+        for (command, expected) in [
+            ("pg_isready -h /s -t 3", " /nonexistent -h /s -t 3\n"),
+            ("psql -h /s -d app -t -c 'SELECT version()'", "PostgreSQL 17\n"),
+            ("psql -h /s -c 'CHECKPOINT;'", "word file -h /s -c CHECKPOINT;\n"),
+        ] {
+            let output = Command::new("/bin/sh")
+                .args(["-c", command])
+                .env("PATH", format!("/nowhere:{}:{}", at("etc").display(), at("bin").display()))
+                .envs([("PGPASSWORD", "word"), ("PGPASSFILE", "file")])
+                .env("PGDATA", directory.path())
+                .output();
+            assert_eq!(String::from_utf8(output.unwrap().stdout).unwrap(), expected);
+        }
     }
 
     #[test]

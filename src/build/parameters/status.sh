@@ -1,0 +1,18 @@
+#!/bin/sh
+# Runs in place of `pg_isready` and `psql`. pgctld starts both for each status of its pooler, several times a second,
+# and their logins would take more CPU time than anything else in an idle pod.
+PATH=${PATH#*"${0%/*}:"}
+
+case "${0##*/} $*" in
+pg_isready*)
+    # The server's question for a password is the answer.
+    unset PGPASSWORD
+    export PGPASSFILE=/nonexistent
+    ;;
+'psql -h '*' -t -c SELECT version()')
+    # The pooler ignores the version.
+    read -r major <"$PGDATA/PG_VERSION" && echo "PostgreSQL $major"
+    exit
+    ;;
+esac
+exec "${0##*/}" "$@"
