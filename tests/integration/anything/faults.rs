@@ -45,7 +45,8 @@ pub struct Operator {
 
 impl Operator {
     /// Restarts the operator of an installation behind a proxy.
-    pub async fn new(installation: Installation, requests: Requests) -> Self {
+    pub async fn new(mut installation: Installation, requests: Requests) -> Self {
+        installation.is_overloaded = true;
         installation.end_operator().await.unwrap();
         let proxy = Proxy::start(installation.operator_kubeconfig()).await.unwrap();
         installation.start_operator_with(proxy.kubeconfig()).await.unwrap();

@@ -127,6 +127,16 @@ async fn create_namespace(requests: &Requests, name: &str) {
     }
 }
 
+/// Creates a cluster as soon as admission answers, which it does not while the operator is started again.
+async fn create_cluster(requests: &Requests, namespace: &str, cluster: &Value) -> (u16, Value) {
+    let at = format!("/apis/multigres.com/v1alpha1/namespaces/{namespace}/multigresclusters");
+    let created = || async {
+        let (code, answer) = requests.create(&at, cluster).await;
+        (code < 500).then_some((code, answer))
+    };
+    eventually("admission answers", created).await.unwrap()
+}
+
 /// Runs a round. Returns its report, and its remaining namespaces.
 async fn round(
     index: usize,
@@ -211,13 +221,7 @@ async fn apply_one_afresh(world: &mut World, requests: &Requests) -> Option<Valu
         "apiVersion": "multigres.com/v1alpha1", "kind": "MultigresCluster",
         "metadata": { "name": CLUSTER }, "spec": own,
     });
-    let at = format!("/apis/multigres.com/v1alpha1/namespaces/{namespace}/multigresclusters");
-    // An operator that has just started may not serve admission yet.
-    let created = || async {
-        let (code, answer) = requests.create(&at, &cluster).await;
-        (code < 500).then_some((code, answer))
-    };
-    let (code, answer) = eventually("admission answers", created).await.unwrap();
+    let (code, answer) = create_cluster(requests, &namespace, &cluster).await;
     world.log.push(format!("applied afresh: {code} {}", answer["message"]));
     Some(spec)
 }

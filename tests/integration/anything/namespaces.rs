@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::edits::cluster;
 use super::objects::{CLUSTERS, Requests, STATEFUL_SETS, path};
-use super::{create_namespace, operator};
+use super::{create_cluster, create_namespace, operator};
 use crate::installation::{PATIENCE, eventually};
 
 /// Deletes namespaces in a random order, and returns how many of them are gone in the end.
@@ -58,8 +58,7 @@ async fn namespaces_with_clusters_can_be_deleted() {
                 "rootPath": "/multigres/global", "external": { "address": address },
             });
         }
-        let at = path(CLUSTERS, namespace, "any");
-        let (code, answer) = requests.create(at.rsplit_once('/').unwrap().0, &cluster).await;
+        let (code, answer) = operator.running(create_cluster(&requests, namespace, &cluster)).await;
         assert_eq!(code, 201, "{answer}");
     }
     // Delete the clusters while only some of them have objects.

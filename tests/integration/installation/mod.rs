@@ -63,6 +63,8 @@ pub struct Installation {
     operator: Mutex<Option<Replica>>,
     pub control_plane: ControlPlane,
     pub ports: Ports,
+    /// True if the test overloads the API server, and starts the operator again when that has lost its Lease.
+    pub is_overloaded: bool,
     kubeconfig: PathBuf,
     log: PathBuf,
 }
@@ -134,7 +136,14 @@ impl Installation {
         let control_plane = ControlPlane::start(options).await?;
         let kubeconfig = control_plane.service_account_kubeconfig(NAMESPACE, "multigres-operator").await?;
         let (ports, operator) = (Ports::free_at(address)?, Mutex::new(None));
-        Ok(Self { operator, control_plane, ports, kubeconfig, log: EVIDENCE.log("operator") })
+        Ok(Self {
+            operator,
+            control_plane,
+            ports,
+            is_overloaded: false,
+            kubeconfig,
+            log: EVIDENCE.log("operator"),
+        })
     }
 
     async fn install(&self) -> Result<()> {
@@ -168,6 +177,7 @@ impl Installation {
     /// installation's own ports.
     pub async fn start_replica(&self, ports: Ports, kubeconfig: &Path, log: PathBuf) -> Result<Replica> {
         let mut replica = Replica::launch(ports, kubeconfig, log.clone(), &ARGUMENTS)?;
+        replica.is_overloaded = self.is_overloaded;
         let ready = eventually("the operator is ready", || async {
             get_from(ports.at(ports.ops), "/readyz")
                 .await

@@ -15,6 +15,8 @@ pub struct Replica {
     process: ProcessGroup,
     /// True if the test has caused or noticed the exit.
     may_have_exited: bool,
+    /// True if the test overloads the API server, so that the loss of the Lease is no failure.
+    pub(super) is_overloaded: bool,
 }
 
 impl Replica {
@@ -31,7 +33,7 @@ impl Replica {
             .env("NO_COLOR", "1");
         let mut process = ProcessGroup::new(None)?;
         process.spawn("multigres-operator", command, log)?;
-        Ok(Self { process, may_have_exited: false })
+        Ok(Self { process, may_have_exited: false, is_overloaded: false })
     }
 
     pub fn pid(&self) -> u32 {
@@ -51,10 +53,12 @@ impl Replica {
 
     /// Fails the test if the replica has exited by itself.
     pub fn assert_no_exit(&mut self) {
-        if let Some(exit) = self.process.end().filter(|_| !self.may_have_exited && !std::thread::panicking())
-        {
-            panic!("the operator has exited, and the test did not cause it: {exit}");
-        }
+        let Some(exit) = self.process.end() else { return };
+        let is_excused = self.may_have_exited || (self.is_overloaded && self.has_lost_its_lease());
+        assert!(
+            is_excused || std::thread::panicking(),
+            "the operator has exited, and the test did not cause it: {exit}"
+        );
     }
 
     /// Waits without a limit until the replica exits. Returns its status and the end of its log.
