@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # The phases of `make test`, and the minutes of each: run.sh CARGO TEST ARGUMENTS...
 #
-# A failed build ends the run. After a failed test, the other phases still run. Only builds overlap, because
-# tests with time limits fail if they get too little CPU time.
+# A failed build of the operator ends the run. After any other failure, the remaining phases still run. Only work without
+# time limits runs beside the real node.
 # shellcheck disable=SC2317,SC2329 # `phase` calls the functions.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -50,10 +50,20 @@ other_programs() {
 without_cluster() {
     local programs
     mapfile -t programs < <(other_programs)
-    ((${#programs[@]} > 0)) && "${cargo_test[@]}" --no-fail-fast --lib --bins "${programs[@]}"
+    ((${#programs[@]} > 0)) && "${cargo_test[@]}" --no-fail-fast --bins "${programs[@]}"
 }
 
 e2e() { "${cargo_test[@]}" --test e2e 2>&1 | tee "$logs/e2e.log"; }
+
+# Work for the CPU time that the real node leaves.
+beside_e2e() {
+    renice --priority 19 --pid "$BASHPID" >/dev/null
+    # The cargo of the scenarios needs the lock of the target directory first.
+    until grep -qs '^running\|^error' "$logs/e2e.log"; do sleep 1; done
+    phase "  build the other tests" "${cargo_test[@]}" --no-run --tests
+    phase "  clippy" target clippy
+    phase "  tests without an API server" without_cluster
+}
 
 # The operator's requests in all tests against its permissions, and its logs for readable messages without passwords.
 conduct() {
@@ -72,13 +82,16 @@ phase "format, testbed, shellcheck" target format-check shellcheck || finish
 
 phase "  programs and images" "${CARGO_TARGET_DIR:-target}/debug/testbed" build --clients ${TESTBED_REAL:+--real} &
 building=$!
-phase "build the operator" "${cargo_test[@]}" --no-run --test e2e || finish
+phase "build the operator" "${cargo_test[@]}" --no-run --test e2e --lib || finish
 wait "$building" || finish
 
-phase "build the other tests" "${cargo_test[@]}" --no-run --tests || finish
-phase "clippy" target clippy
-phase "unit tests, and tests without an API server" without_cluster
+phase "unit tests" "${cargo_test[@]}" --no-fail-fast --lib
+
+beside_e2e >"$logs/beside-e2e.log" 2>&1 &
+beside=$!
 phase "scenarios on a real node" e2e
+tail --lines=+1 --follow --pid="$beside" "$logs/beside-e2e.log"
+
 phase "tests of the testbed" "${cargo_test[@]}" --test testbed
 phase "integration tests" target integration
 phase "conduct in all tests" conduct
