@@ -40,6 +40,12 @@ finish() {
 
 target() { make --no-print-directory "$@"; }
 
+# Runs a command with the lowest priority. Against pods, only the priority of its session counts (sched(7)).
+idly() {
+    setsid --wait setpriv --pdeathsig TERM \
+        sh -c 'echo 19 2>/dev/null >/proc/self/autogroup; exec nice -n 19 "$@"' idly "$@"
+}
+
 # The test programs that no other phase runs, as arguments of cargo.
 other_programs() {
     "${cargo_test[0]}" metadata --no-deps --format-version 1 |
@@ -50,18 +56,17 @@ other_programs() {
 without_cluster() {
     local programs
     mapfile -t programs < <(other_programs)
-    ((${#programs[@]} > 0)) && "${cargo_test[@]}" --no-fail-fast --bins "${programs[@]}"
+    ((${#programs[@]} > 0)) && idly "${cargo_test[@]}" --no-fail-fast --bins "${programs[@]}"
 }
 
 e2e() { "${cargo_test[@]}" --test e2e 2>&1 | tee "$logs/e2e.log"; }
 
 # Work for the CPU time that the real node leaves.
 beside_e2e() {
-    renice --priority 19 --pid "$BASHPID" >/dev/null
     # The cargo of the scenarios needs the lock of the target directory first.
     until grep -qs '^running\|^error' "$logs/e2e.log"; do sleep 1; done
-    phase "  build the other tests" "${cargo_test[@]}" --no-run --tests
-    phase "  clippy" target clippy
+    phase "  build the other tests" idly "${cargo_test[@]}" --no-run --tests
+    phase "  clippy" idly make --no-print-directory clippy
     phase "  tests without an API server" without_cluster
 }
 
