@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # The phases of `make test`, and the minutes of each: run.sh CARGO TEST ARGUMENTS...
 #
-# A failed build of the operator ends the run. After any other failure, the remaining phases still run. Only work without
-# time limits runs beside the real node.
+# A failed build ends the run. After a failed test, the other phases still run. Only builds overlap, because
+# tests with time limits fail if they get too little CPU time.
 # shellcheck disable=SC2317,SC2329 # `phase` calls the functions.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -40,12 +40,6 @@ finish() {
 
 target() { make --no-print-directory "$@"; }
 
-# Runs a command with the lowest priority. Against pods, only the priority of its session counts (sched(7)).
-idly() {
-    setsid --wait setpriv --pdeathsig TERM \
-        sh -c 'echo 19 2>/dev/null >/proc/self/autogroup; exec nice -n 19 "$@"' idly "$@"
-}
-
 # The test programs that no other phase runs, as arguments of cargo.
 other_programs() {
     "${cargo_test[0]}" metadata --no-deps --format-version 1 |
@@ -56,19 +50,10 @@ other_programs() {
 without_cluster() {
     local programs
     mapfile -t programs < <(other_programs)
-    ((${#programs[@]} > 0)) && idly "${cargo_test[@]}" --no-fail-fast --bins "${programs[@]}"
+    ((${#programs[@]} > 0)) && "${cargo_test[@]}" --no-fail-fast --lib --bins "${programs[@]}"
 }
 
 e2e() { "${cargo_test[@]}" --test e2e 2>&1 | tee "$logs/e2e.log"; }
-
-# Work for the CPU time that the real node leaves.
-beside_e2e() {
-    # The cargo of the scenarios needs the lock of the target directory first.
-    until grep -qs '^running\|^error' "$logs/e2e.log"; do sleep 1; done
-    phase "  build the other tests" idly "${cargo_test[@]}" --no-run --tests
-    phase "  clippy" idly make --no-print-directory clippy
-    phase "  tests without an API server" without_cluster
-}
 
 # The operator's requests in all tests against its permissions, and its logs for readable messages without passwords.
 conduct() {
@@ -87,16 +72,13 @@ phase "format, testbed, shellcheck" target format-check shellcheck || finish
 
 phase "  programs and images" "${CARGO_TARGET_DIR:-target}/debug/testbed" build --clients ${TESTBED_REAL:+--real} &
 building=$!
-phase "build the operator" "${cargo_test[@]}" --no-run --test e2e --lib || finish
+phase "build the operator" "${cargo_test[@]}" --no-run --test e2e || finish
 wait "$building" || finish
 
-phase "unit tests" "${cargo_test[@]}" --no-fail-fast --lib
-
-beside_e2e >"$logs/beside-e2e.log" 2>&1 &
-beside=$!
+phase "build the other tests" "${cargo_test[@]}" --no-run --tests || finish
+phase "clippy" target clippy
+phase "unit tests, and tests without an API server" without_cluster
 phase "scenarios on a real node" e2e
-tail --lines=+1 --follow --pid="$beside" "$logs/beside-e2e.log"
-
 phase "tests of the testbed" "${cargo_test[@]}" --test testbed
 phase "integration tests" target integration
 phase "conduct in all tests" conduct
