@@ -37,9 +37,11 @@ const RECRUITMENT: Duration = Duration::from_secs(20);
 const PROMOTION: Duration = Duration::from_secs(40);
 /// Interval at which the standbys are asked if the primary has shut down.
 const STREAM_INTERVAL: Duration = Duration::from_millis(50);
-/// Ends the sessions of logical replication. PostgreSQL would not shut down before they have confirmed all changes.
-const END_CONSUMERS: &str = "select pg_catalog.pg_terminate_backend(active_pid) from pg_catalog.pg_replication_slots \
-     where active and database is not null";
+/// Ends the sessions of logical replication. PostgreSQL would not shut down before they have confirmed all changes. If a
+/// consumer reads nothing, the first signal only makes its session wait to send the error.
+const END_CONSUMERS: &str = "select pg_catalog.pg_terminate_backend(active_pid, 100) \
+     or pg_catalog.pg_terminate_backend(active_pid) \
+     from pg_catalog.pg_replication_slots where active and database is not null";
 
 type Pooler = Registered<MultiPooler>;
 
