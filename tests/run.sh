@@ -72,7 +72,7 @@ phase "format, testbed, shellcheck" target format-check shellcheck || finish
 
 phase "  programs and images" "${CARGO_TARGET_DIR:-target}/debug/testbed" build --clients ${TESTBED_REAL:+--real} &
 building=$!
-phase "build the operator" "${cargo_test[@]}" --no-run --test e2e || finish
+phase "build the operator" "${cargo_test[@]}" --no-run --test e2e --lib || finish
 wait "$building" || finish
 
 phase "build the other tests" "${cargo_test[@]}" --no-run --tests || finish
