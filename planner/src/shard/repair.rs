@@ -141,11 +141,17 @@ impl Losses {
         absent.filter(|(_, _, absence)| shard.now.since(absence.since) >= LOST_AFTER)
     }
 
-    /// The lost instance, if it may be repaired. Other modules see to those that are locked out or stranded.
+    /// The absent instances that are repaired here. Other modules see to those that are locked out or stranded.
+    fn broken<'s>(
+        &'s self,
+        shard: &'s ShardState,
+    ) -> impl Iterator<Item = (&'s Pod, &'s PoolerState, &'s Absence)> {
+        self.absent(shard).filter(|(_, member, _)| !member.locked_out && !member.abandoned)
+    }
+
+    /// The lost member, if it may be repaired.
     fn lost<'s>(&'s self, shard: &'s ShardState) -> Option<(&'s Pod, &'s Absence)> {
-        let is_member =
-            |member: &PoolerState| member.has_taken_part && !member.locked_out && !member.abandoned;
-        let (pod, _, absence) = self.absent(shard).find(|(_, member, _)| is_member(member))?;
+        let (pod, _, absence) = self.broken(shard).find(|(_, member, _)| member.has_taken_part)?;
         may_go(shard, &pod.name, Purpose::Rewind).is_ok().then_some((pod, absence))
     }
 }
@@ -207,7 +213,7 @@ pub(super) fn propose(shard: &ShardState, ShardMemory { losses, .. }: &ShardMemo
         return losses.absent(shard).find(is_due).map(|(pod, ..)| Action::end(pod, Cause::Stopped));
     }
     // A new instance has nothing to rewind. Its first copy may have taken hours, so only the time after that counts.
-    let never_started = losses.absent(shard).find(|(pod, member, absence)| {
+    let never_started = losses.broken(shard).find(|(pod, member, absence)| {
         !member.has_taken_part
             && absence.stopped.is_some_and(|since| shard.now.since(since) >= LOST_AFTER)
             && may_restart(pod, Purpose::Restart)

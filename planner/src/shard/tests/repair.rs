@@ -131,6 +131,8 @@ fn a_new_instance_is_restarted_if_postgresql_does_not_start_after_its_first_copy
     assert_eq!(passes.during(0..1000), "");
     passes.shard.stop("a-0");
     assert_eq!(passes.during(1000..1700), "1060: restart a-0, 1660: restart a-0");
+    passes.shard.member("a-0").abandoned = true;
+    assert!(!passes.during(1700..2400).contains("restart"));
 }
 
 #[test]
