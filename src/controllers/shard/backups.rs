@@ -22,7 +22,7 @@ use multigres_planner::backup::survey::Chain;
 use multigres_planner::backup::{abandoned, counted, expiry, part};
 use multigres_planner::shard::{Activity, BackupRequest, BackupStep, BackupWait, Backups, ShardState};
 
-use self::readers::has_reader;
+use self::readers::{has_reader, is_copying};
 use self::records::{Records, is_about, key};
 use self::report::{announce, recorded, report};
 use self::schedules::follow;
@@ -128,10 +128,9 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
         return;
     }
     let is_free = state.foreign.is_none() && roles.is_led() && state.backups.requests.is_empty();
-    let (found, may_expire) = cx
-        .shards
-        .backups
-        .known(uid, |known| (known.repository.current(), known.may_expire(activity, state.now)));
+    let (found, may_expire) = cx.shards.backups.known(uid, |known| {
+        (known.repository.current(), known.may_expire(activity, is_copying(shard), state.now))
+    });
     let Some((primary, found)) = roles.primary.as_ref().zip(found).filter(|_| is_free) else { return };
     repository::close_gap(shard, cx, state, &found).await;
     if may_expire

@@ -69,8 +69,9 @@ impl KnownBackups {
     }
 
     /// True if backups may be expired now. A rollout comes first, but only for a limited time: it may wait for an
-    /// instance that is lost for good, and the archive would grow until its volume is full.
-    pub fn may_expire(&mut self, activity: Activity, now: Moment) -> bool {
+    /// instance that is lost for good, and the archive would grow until its volume is full. A new instance
+    /// may take as long as it makes progress, because it would have to begin again without its backup.
+    pub fn may_expire(&mut self, activity: Activity, is_copying: bool, now: Moment) -> bool {
         let is_quiet = match activity {
             Activity::Idle => {
                 self.held_up = None;
@@ -79,7 +80,7 @@ impl KnownBackups {
             Activity::Waits => now.since(*self.held_up.get_or_insert(now)) > ROLLOUT_TIMEOUT,
             Activity::Steps => false,
         };
-        is_quiet && now.is_due(self.expiry_failed, EXPIRY_INTERVAL)
+        is_quiet && !is_copying && now.is_due(self.expiry_failed, EXPIRY_INTERVAL)
     }
 
     /// True if a job may be tried again after a failure that may pass. Each call counts as one.
@@ -204,7 +205,7 @@ mod tests {
     #[test]
     fn backups_expire_even_if_a_rollout_is_stuck() {
         let mut known = KnownBackups::default();
-        let mut tidies = |activity, at| known.may_expire(activity, minute(at));
+        let mut tidies = |activity, at| known.may_expire(activity, false, minute(at));
         assert!(tidies(Activity::Idle, 0));
         assert!(!tidies(Activity::Waits, 0) && !tidies(Activity::Steps, 0) && !tidies(Activity::Waits, 30));
         assert!(tidies(Activity::Waits, 31) && !tidies(Activity::Steps, 31));
@@ -213,9 +214,17 @@ mod tests {
     }
 
     #[test]
+    fn backups_wait_for_a_first_copy_of_any_length() {
+        let mut known = KnownBackups::default();
+        for (at, is_copying, expires) in [(0, true, false), (600, true, false), (601, false, true)] {
+            assert_eq!(known.may_expire(Activity::Waits, is_copying, minute(at)), expires, "{at}");
+        }
+    }
+
+    #[test]
     fn a_failed_expiry_is_retried_after_an_interval() {
         let mut known = KnownBackups { expiry_failed: Some(minute(0)), ..KnownBackups::default() };
-        assert_eq!([4, 5].map(|at| known.may_expire(Activity::Idle, minute(at))), [false, true]);
+        assert_eq!([4, 5].map(|at| known.may_expire(Activity::Idle, false, minute(at))), [false, true]);
     }
 
     #[test]

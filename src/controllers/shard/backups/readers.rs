@@ -24,9 +24,8 @@ pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
     };
     let now = cx.clock.now().0;
     let restores = |other: &MultiShard| {
-        let copies = other.status.as_ref().is_some_and(|status| !status.copies.is_empty());
         job(other, other.spec.names().restore())
-            .is_some_and(|job| may_read(job, now) || (copies && job.ended.is_none()))
+            .is_some_and(|job| may_read(job, now) || (is_copying(other) && job.ended.is_none()))
     };
     let readers = cx
         .stores
@@ -42,6 +41,11 @@ pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
     !near.is_empty()
         || awaited.is_some_and(|since| now.duration_since(since) < FAR_TIMEOUT)
         || job(shard, shard.spec.names().drill()).is_some_and(|job| job.ended.is_none() && may_read(job, now))
+}
+
+/// True if a pod of the shard has lately reported progress in copying a backup.
+pub fn is_copying(shard: &MultiShard) -> bool {
+    shard.status.as_ref().is_some_and(|status| !status.copies.is_empty())
 }
 
 /// True if a shard is restored from a backup of the source.
