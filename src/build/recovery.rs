@@ -35,13 +35,14 @@ mod tests {
     const SEGMENT: usize = 16 << 20;
     /// Replaces pgBackRest in tests: prints its arguments, and returns each requested file, or only those with one
     /// name. `pg_controldata` reports a backup that starts at `$BACKUP_START`. The primary is on timeline 3, unless
-    /// a file in the directory holds another answer.
+    /// a file in the directory holds another answer. A segment in `pg_wal` lists the positions of its records.
     const PGBACKREST: &str = "pg_controldata() {
         echo \"Database cluster state:               in archive recovery\"
         echo \"Backup start location:                $BACKUP_START\"
         echo \"Backup end location:                  0/0\"
     }
     postgres() { echo host=a-0; }
+    pg_waldump() { grep -qxF \"${1#--start=}\" \"$3\" && echo 'rmgr: XLOG'; }
     psql() {
         case $3/$5 in
         'host=a-0 replication=true/IDENTIFY_SYSTEM') cat system || echo '77|3|0/90000A0|' ;;
@@ -140,6 +141,24 @@ mod tests {
                 (asked, bytes)
             });
             assert_eq!(asked(file, histories, ""), expected, "{file}");
+        }
+    }
+
+    /// The instance has streamed from a primary that was already replaced.
+    #[test]
+    fn the_wal_that_a_rewind_must_undo_is_not_replaced() {
+        let history = ("pg_wal/00000003.history", "1\t0/2000028\twhy\n\n2\t0/60000A0\twhy\n");
+        let follows = settings("primary_conninfo = 'host=a-0'\n");
+        for role in [vec![history], vec![PROMISE, follows]] {
+            for (records, is_restored) in [("0/6000028\n", true), ("0/6000028\n0/60000A0\n", false)] {
+                let files = [&role[..], &[("pg_wal/000000020000000000000006", records)]].concat();
+                let (output, restored) = restore_among("000000020000000000000006", &files, "", "0/0");
+                assert_eq!(
+                    (output.status.success(), restored.is_some()),
+                    (is_restored, is_restored),
+                    "{files:?}"
+                );
+            }
         }
     }
 

@@ -108,17 +108,28 @@ fetch() {
     pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-get "$1" "$2"
 }
 
-# Fetches a segment, and keeps only the given number of bytes, which were written before the fork.
+# True if this instance's own copy of segment $1 has a record from the position $2 on.
+goes_beyond() {
+    case $(pg_waldump --start="$(printf %X/%X $(($2 >> 32)) $(($2 & 0xFFFFFFFF)))" --limit=1 "pg_wal/$1" 2>&1) in
+    *rmgr:*) return 0 ;;
+    esac
+    return 1
+}
+
+# Fetches a segment, and keeps only what was written before the fork at the position $3.
 fetch_until() {
-    [ "$3" -gt 0 ] || leave_out "$1" "the timeline has ended by then"
-    if [ "$3" -ge "$SIZE" ]; then
+    bytes=$(($3 - $(position "${number%????????}" "${number#????????}000000")))
+    [ "$bytes" -gt 0 ] || leave_out "$1" "the timeline has ended by then"
+    if [ "$bytes" -ge "$SIZE" ]; then
         fetch "$1" "$2"
         return
     fi
+    # PostgreSQL replaces its own copy with the fetched one, and pg_rewind could not find out what to undo.
+    ! goes_beyond "$1" "$3" || leave_out "$1" "this instance has WAL from after the fork, and needs a rewind"
     # The new primary archives its part of the segment under this name. This may be the only copy.
     fetch "$1" "$2" || fetch "$1.partial" "$2"
-    echo "segment $1 ends after $3 bytes, where the timeline was left" >&2
-    truncate -s "$3" "$2"
+    echo "segment $1 ends after $bytes bytes, where the timeline was left" >&2
+    truncate -s "$bytes" "$2"
     truncate -s "$SIZE" "$2"
 }
 
@@ -138,7 +149,7 @@ case $1 in
     number=${1#????????}
     left=$(left_at $((0x${1%"$number"})) "$history")
     if [ -n "$left" ]; then
-        fetch_until "$1" "$2" $((left - $(position "${number%????????}" "${number#????????}000000")))
+        fetch_until "$1" "$2" "$left"
         exit
     fi
     [ -z "$is_member" ] || leave_out "$1" "its timeline is not in the history of the primary"

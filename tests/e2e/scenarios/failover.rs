@@ -19,6 +19,8 @@ use crate::episode::Episode;
 use crate::idle::until_served;
 use crate::patients::Patients;
 
+const RESTORE_WAL: &str = "sh /etc/pgctld/restore_wal.sh";
+
 /// A paused operator does not hand over. So the pod ends after its wait, and the orchestrators elect a primary.
 pub async fn a_deleted_primary_is_replaced(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, _) = bench.cluster().await?;
@@ -37,9 +39,22 @@ async fn a_member_can_use_the_archive(cluster: &Cluster) -> anyhow::Result<()> {
     let seen = cluster.see().await?;
     let (primary, standby) = seen.primary().zip(seen.standby()).context("no primary and standby")?;
     let segment = archive(cluster, primary).await?;
-    let copy = "pg_wal/fetched";
-    let fetch = format!("sh /etc/pgctld/restore_wal.sh {segment} {copy} >&2 && test -s {copy} && rm {copy}");
-    cluster.local_sql(&standby, &format!("copy (select where false) to program '{fetch}'")).await.map(drop)
+    let fetch = format!("{RESTORE_WAL} {segment} /data/fetched >&2 && test -s /data/fetched");
+    cluster.local_sql(&standby, &format!("copy (select where false) to program '{fetch}'")).await?;
+    diverged_wal_is_kept(cluster, &standby, &segment).await
+}
+
+/// In a directory beside the data, the fetched segment goes beyond a fork at its start.
+async fn diverged_wal_is_kept(cluster: &Cluster, pod: &str, segment: &str) -> anyhow::Result<()> {
+    let timeline = u32::from_str_radix(&segment[..8], 16)?;
+    let fork = format!("{}/{}000028", &segment[8..16], &segment[22..]);
+    let script = format!(
+        "mkdir -p /data/diverged/data/pg_wal && cd /data/diverged/data && mv /data/fetched pg_wal/{segment} \
+         && echo {timeline} {fork} >pg_wal/000000FF.history && {RESTORE_WAL} {segment} cut 2>&1; rm -r /data/diverged"
+    );
+    let answer = cluster.exec(pod, &["sh", "-c", &script]).await?;
+    ensure!(answer.contains("needs a rewind"), "WAL that a rewind needs would be replaced: {answer}");
+    Ok(())
 }
 
 pub async fn pause(cluster: &Cluster) -> anyhow::Result<()> {
