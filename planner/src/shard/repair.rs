@@ -29,7 +29,7 @@ const LOST_AFTER: Duration = Duration::from_mins(1);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_hours(6);
 /// Time after which a pooler that is locked up counts as deadlocked. It holds the lock while it closes its connections.
 const DEADLOCKED_AFTER: Duration = Duration::from_secs(20);
-/// Time after which an instance is restarted again.
+/// Time after which an instance is restarted again, if it has not followed in the meantime.
 const RESTART_AGAIN: Duration = Duration::from_mins(10);
 /// Time after which a rewind is tried again.
 const REWIND_AGAIN: Duration = Duration::from_mins(5);
@@ -175,7 +175,10 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
         absence.locked_up = member.is_locked_up.then(|| absence.locked_up.unwrap_or(now));
         absence.stopped = member.stopped.then(|| absence.stopped.unwrap_or(now));
     }
-    losses.restarted.retain(|_, at| now.since(*at) < RESTART_AGAIN);
+    losses.restarted.retain(|pod, at| {
+        let has_helped = shard.roles.members.get(pod).is_some_and(PoolerState::is_up_to_date);
+        now.since(*at) < if has_helped { LOST_AFTER } else { RESTART_AGAIN }
+    });
     let is_beyond_rewind = |(pod, absence): &(&Pod, &Absence)| {
         shard.may_recreate
             && absence.rewound.is_some_and(|at| now.since(at) >= LOST_AFTER)

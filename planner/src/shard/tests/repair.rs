@@ -123,6 +123,17 @@ fn an_instance_that_accepts_no_connections_is_first_restarted() {
 }
 
 #[test]
+fn a_restart_that_has_helped_does_not_delay_the_next_repair() {
+    let mut passes = lost(|shard| shard.stop("a-0"));
+    assert_eq!(passes.during(0..70), "60: restart a-0");
+    *passes.shard.member("a-0") = shard().member("a-0").clone();
+    assert_eq!(passes.during(70..130), "");
+    passes.shard.stop("a-0");
+    passes.shard.unlead();
+    assert_eq!(passes.during(130..200), "190: restart a-0");
+}
+
+#[test]
 fn a_new_instance_is_restarted_if_postgresql_does_not_start_after_its_first_copy() {
     let mut passes = lost(|shard| {
         shard.crash("a-0");
