@@ -52,6 +52,11 @@ finish() {
 }
 
 [ ! -e /data/.multigres-bootstrap-in-progress ] || exit 0
+# The data of an aborted rewind counts as an unfinished copy.
+if [ -e "$PGDATA.rewind" ]; then
+    mkdir -p "$STATE"
+    rm -f "$PGDATA/global/pg_control" "$PGDATA.rewind"
+fi
 if [ -e "$PGDATA" ] && ! is_unfinished; then
     files=$(ls -A "$PGDATA")
     [ -z "$files" ] || exec rm -f "$NEW"

@@ -119,6 +119,7 @@ mod tests {
             ("pg_data/PG_VERSION pg_data/backup.manifest", true, true),
             ("pg_data/PG_VERSION copy-data/log", true, true),
             ("pg_data/global/pg_control pg_data/postgresql.auto.conf copy-data/log", false, true),
+            ("pg_data/PG_VERSION pg_data/global/pg_control pg_data.rewind", true, true),
             ("pg_data/global/pg_control", false, false),
             ("pg_data/unknown", false, false),
             (".multigres-bootstrap-in-progress", false, false),
@@ -130,7 +131,9 @@ mod tests {
             assert_eq!(settings.starts_with("\n# Archive mode"), finishes, "{files}: {settings}");
             let marker = read(&volume, "data/pg_data/multigres/MULTIGRES_INITIALIZED");
             assert_eq!(marker == "initialized\n", finishes, "{files}");
-            assert!(!volume.path().join("data/copy-data").exists(), "{files}");
+            for left in ["data/copy-data", "data/pg_data.rewind"] {
+                assert!(!volume.path().join(left).exists(), "{files}: {left}");
+            }
         }
     }
 

@@ -17,7 +17,7 @@ pub const CONFIGURATION_PATH: &str = "/etc/pgctld";
 const FILE: &str = "postgresql.conf";
 const PG_CTL_FILE: &str = "pg_ctl";
 const PG_CTL: &str = include_str!("parameters/pg_ctl.sh");
-/// Another script on that path, which makes rewinds safe in PostgreSQL 15.
+/// Another script on that path, which makes rewinds safe.
 const PG_REWIND: (&str, &str) = ("pg_rewind", include_str!("parameters/pg_rewind.sh"));
 /// A third one, which makes pgctld's checks of PostgreSQL cheap, and the programs that it stands for.
 const STATUS: (&str, [&str; 2]) = (include_str!("parameters/status.sh"), ["pg_isready", "psql"]);
@@ -139,38 +139,67 @@ track_commit_timestamp setting:       off
         }
     }
 
+    /// Runs a shell command that finds the scripts, with data of a major version, and these replacements of programs.
+    fn with_scripts(version: u32, programs: [(&str, &str); 2], command: &str) -> String {
+        let directory = tempfile::tempdir().unwrap();
+        let at = |name: &str| directory.path().join(name);
+        for name in ["etc", "data"] {
+            fs::create_dir(at(name)).unwrap();
+        }
+        for (name, script) in [PG_REWIND, (PG_CTL_FILE, PG_CTL)] {
+            program(&at("etc").join(name), script);
+        }
+        for (name, script) in programs {
+            program(&at(name), &format!("#!/bin/sh\n{script}"));
+        }
+        fs::write(at("data/PG_VERSION"), format!("{version}\n")).unwrap();
+        let output = Command::new("timeout")
+            .args(["60", "sh", "-c", command])
+            .env("PATH", format!("{0}/etc:{0}:/usr/bin:/bin", directory.path().display()))
+            .env("PGDATA", at("data"))
+            .current_dir(&directory)
+            .output();
+        String::from_utf8(output.unwrap().stdout).unwrap()
+    }
+
     #[test]
     fn postgresql_15_is_rewound_only_after_a_checkpoint_of_its_source() {
-        let rewind = |version: &str, psql: &str| {
-            let directory = tempfile::tempdir().unwrap();
-            let at = |name: &str| directory.path().join(name);
-            fs::create_dir(at("etc")).unwrap();
-            program(&at("etc").join(PG_REWIND.0), PG_REWIND.1);
-            program(&at("psql"), &format!("#!/bin/sh\n{psql}"));
-            program(&at("pg_rewind"), "#!/bin/sh\necho \"rewind from $2\"");
-            fs::write(at("PG_VERSION"), format!("{version}\n")).unwrap();
-            let output = Command::new(WITH_PATH[0])
-                .args([
-                    WITH_PATH[1],
-                    WITH_PATH[2],
-                    at("etc").to_str().unwrap(),
-                    "pg_rewind",
-                    "--source-server",
-                    "host=a port=1",
-                ])
-                .env("PATH", format!("{}:/usr/bin:/bin", directory.path().display()))
-                .env("PGDATA", directory.path())
-                .output()
-                .unwrap();
-            (String::from_utf8(output.stdout).unwrap(), output.status.success())
+        let rewind = |version, psql| {
+            let programs = [("psql", psql), ("pg_rewind", r#"echo "rewind from $2""#)];
+            with_scripts(version, programs, "pg_rewind --source-server 'host=a port=1' || echo failed")
         };
         let psql = r#"echo "$5 on $3""#;
-        assert_eq!(
-            rewind("15", psql),
-            ("CHECKPOINT on host=a port=1\nrewind from host=a port=1\n".into(), true)
+        assert_eq!(rewind(15, psql), "CHECKPOINT on host=a port=1\nrewind from host=a port=1\n");
+        assert_eq!(rewind(15, "exit 2"), "failed\n");
+        assert_eq!(rewind(16, psql), "rewind from host=a port=1\n");
+    }
+
+    /// Tells if a server starts, and if another rewind runs.
+    const USES: &str =
+        "pg_ctl start >/dev/null && echo starts; pg_rewind --dry-run | grep -q . && echo rewinds;";
+
+    #[test]
+    fn partly_rewound_data_is_not_used() {
+        for (rewind, options, is_usable) in [
+            ("echo rewinding from 0/1", "-R", true),
+            ("echo no connection; exit 1", "-R", true),
+            ("echo rewinding from 0/1; exit 1", "--dry-run", true),
+            ("echo rewinding from 0/1; exit 1", "-R", false),
+        ] {
+            let command = format!("pg_rewind {options} >/dev/null; {USES}");
+            let uses = with_scripts(17, [("pg_ctl", ""), ("pg_rewind", rewind)], &command);
+            assert_eq!(uses, if is_usable { "starts\nrewinds\n" } else { "" }, "{rewind} {options}");
+        }
+    }
+
+    #[test]
+    fn a_rewind_outlives_its_caller() {
+        let rewind = ": >began; until [ -e go ]; do sleep 0.1; done; echo rewinding from 0/1";
+        let command = format!(
+            "{{ pg_rewind -R & until [ -e began ]; do sleep 0.1; done; kill $!; wait; {USES} : >go; }} | cat; {USES}"
         );
-        assert_eq!(rewind("15", "exit 2"), (String::new(), false));
-        assert_eq!(rewind("16", psql), ("rewind from host=a port=1\n".into(), true));
+        let uses = with_scripts(17, [("pg_ctl", ""), ("pg_rewind", rewind)], &command);
+        assert_eq!(uses, "rewinding from 0/1\nstarts\nrewinds\n");
     }
 
     /// Runs `pg_ctl` as pgctld does, twice, with data that has these further files. Returns the arguments of PostgreSQL's

@@ -5,6 +5,11 @@ directory=${0%/*}
 PATH=${PATH#"$directory:"}
 
 if [ "$1" = start ]; then
+    if [ -e "$PGDATA.rewind" ]; then
+        echo "the data is only partly rewound, so PostgreSQL must not start; wait for the rewind, or recreate the instance" >&2
+        exit 1
+    fi
+
     # The data may be older than the parameters, or come from a backup that is.
     include="include_if_exists = '$directory/postgresql.conf'"
     grep -qxF "$include" "$PGDATA/postgresql.conf" || printf '\n%s\n' "$include" >>"$PGDATA/postgresql.conf"

@@ -3,10 +3,35 @@
 #
 # Before version 16, pg_rewind takes the timeline of its source from the last checkpoint. Soon after a promotion, that is an
 # earlier timeline, and pg_rewind leaves data that never starts again.
+#
+# Data that is partly rewound is unusable too, even if it starts. So a rewind outlives a caller that gives up, and the file
+# UNFINISHED stays beside the data if it is aborted anyway. `pg_ctl` then starts no server, and `copy-data` replaces the data.
 set -eu
 PATH=${PATH#"${0%/*}:"}
+UNFINISHED=$PGDATA.rewind
 
+if [ -e "$UNFINISHED" ]; then
+    echo "an earlier rewind is still running, or was aborted" >&2
+    exit 1
+fi
 if [ "${1-}" = --source-server ] && [ "$(cat "$PGDATA/PG_VERSION")" -lt 16 ]; then
     psql -Xwq -d "$2" -c CHECKPOINT
 fi
-exec pg_rewind "$@"
+case " $* " in
+*' --dry-run '*) exec pg_rewind "$@" ;;
+esac
+(
+    : >"$UNFINISHED"
+    sync "${PGDATA%/*}"
+    code=0
+    LC_ALL=C pg_rewind "$@" >"$UNFINISHED" 2>&1 || code=$?
+    output=$(cat "$UNFINISHED")
+    # pg_rewind changes nothing before it prints these words.
+    if [ "$code" = 0 ] || [ "${output#*rewinding from}" = "$output" ]; then
+        rm "$UNFINISHED"
+        sync "${PGDATA%/*}"
+    fi
+    printf '%s\n' "$output"
+    exit "$code"
+) &
+wait "$!"

@@ -1,4 +1,4 @@
-//! Handovers that lose the operator or the successor, or that a drain interrupts.
+//! Handovers that lose the operator or the successor, or that a drain interrupts, and aborted rewinds.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use kube::{Api, ResourceExt};
 use testbed::{Node, Process};
 use tokio::time::{sleep, timeout};
 
-use super::failover::{another_primary, container, first_processes};
+use super::failover::{another_primary, container, first_processes, postmaster};
 use super::handover::{next_turn, request};
 use crate::bench::{Bench, OPERATOR_NAMESPACE, operator_is_scaled};
 use crate::cluster::{Cluster, PATIENCE, Seen};
@@ -72,6 +72,21 @@ pub async fn a_drain_ends_the_wait_for_a_checkpoint(bench: &mut Bench) -> anyhow
     ensure!(successor.primary() == Some(&to), "{:?} leads instead of {to}", successor.primary());
     patients.finish(&cluster.report, "a drain during a checkpoint").await?;
     episode.end(cluster).await
+}
+
+/// A standby is left as by a rewind that has lost its source.
+pub async fn an_aborted_rewind_is_replaced_by_a_copy(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, node) = bench.cluster().await?;
+    let standby = cluster.see().await?.standby().context("no standby")?;
+    let pod = cluster.api::<Pod>().get(&standby).await?;
+    let server = postmaster(&node.processes(&container(&pod, "pgctld")?).await?).context("no postmaster")?;
+    let episode = Episode::begin(cluster, "a rewind aborted");
+    cluster.exec(&standby, &["sh", "-c", ": >/data/pg_data.rewind && : >/data/pg_data/pg_hba.conf"]).await?;
+    node.signal("QUIT", &server).await?;
+    let is_new = |seen: &Seen| seen.pod(&standby).is_some_and(|new| new.uid() != pod.uid());
+    cluster.until("the pod is restarted", is_new).await?;
+    episode.end(cluster).await?;
+    cluster.copied_to(&standby).await
 }
 
 /// Causes a handover, and returns the replica of the operator as soon as it begins a step.

@@ -124,6 +124,7 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(interruptions::the_operator_is_killed_in_each_step, "Handovers lose the operator"),
     long!(interruptions::the_successor_is_killed_in_each_step, "Handovers lose the successor"),
     long!(interruptions::a_drain_ends_the_wait_for_a_checkpoint, "A drain meets a slow checkpoint"),
+    long!(interruptions::an_aborted_rewind_is_replaced_by_a_copy, "A rewind is aborted"),
     scenario!(clients::clients_reach_postgresql_directly, "Direct access, and a long statement"),
     long!(clients::the_table_of_clients_is_true, "Drivers and tools connect"),
     long!(
