@@ -54,6 +54,9 @@ finish() {
 [ ! -e /data/.multigres-bootstrap-in-progress ] || exit 0
 # The data of an aborted rewind counts as an unfinished copy.
 if [ -e "$PGDATA.rewind" ]; then
+    # Without its newest commits, the instance could help to elect a primary that lacks them too.
+    [ -n "${OTHERS_SERVE:-}" ] ||
+        fail "its rewind was aborted, and its data is replaced only while the other instances serve writes. Bring them back"
     mkdir -p "$STATE"
     rm -f "$PGDATA/global/pg_control" "$PGDATA.rewind"
 fi

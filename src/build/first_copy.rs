@@ -5,7 +5,7 @@
 
 use k8s_openapi::api::core::v1::Container;
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, ShardPool};
+use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, ShardPool, Truth};
 
 use super::container::container;
 use super::parameters::CONFIGURATION_PATH;
@@ -33,7 +33,12 @@ pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option
     } else {
         "Make the repository readable. If it is lost, run kubectl multigres backup with --new-repository"
     };
-    shard.pods.has(Feature::FirstCopy).then(|| (FILE, format!("ADVICE='{advice}'\n{SCRIPT}")))
+    // A healthy shard lacks this line, so that it is not left over if the operator is down during a failure.
+    let serves_without_one = |status: &MultiShardStatus| {
+        status.serving_writes == Truth::True && status.ready_instances < status.desired_instances
+    };
+    let others = if status.is_some_and(serves_without_one) { "OTHERS_SERVE=yes\n" } else { "" };
+    shard.pods.has(Feature::FirstCopy).then(|| (FILE, format!("ADVICE='{advice}'\n{others}{SCRIPT}")))
 }
 
 /// The init container that runs the script. After a return to an older revision, the ConfigMap lacks it.
@@ -92,6 +97,10 @@ mod tests {
 
     /// Runs the script on a volume with these files.
     fn run(files: &str, backups: &str, advice: &str, during: &str) -> (TempDir, Output) {
+        run_script(SCRIPT, files, backups, advice, during)
+    }
+
+    fn run_script(script: &str, files: &str, backups: &str, advice: &str, during: &str) -> (TempDir, Output) {
         let directory = tempfile::tempdir().unwrap();
         fs::create_dir(directory.path().join("data")).unwrap();
         for name in files.split_whitespace() {
@@ -100,7 +109,7 @@ mod tests {
             fs::write(path, "").unwrap();
         }
         let output = Command::new("timeout")
-            .args(["60", "sh", "-c", &[PROGRAMS, SCRIPT].concat().replace("/data", "data")])
+            .args(["60", "sh", "-c", &[PROGRAMS, script].concat().replace("/data", "data")])
             .envs([("BACKUPS", backups), ("ADVICE", advice), ("DURING", during), ("LAST_WORDS", "words")])
             .current_dir(&directory)
             .output()
@@ -119,7 +128,6 @@ mod tests {
             ("pg_data/PG_VERSION pg_data/backup.manifest", true, true),
             ("pg_data/PG_VERSION copy-data/log", true, true),
             ("pg_data/global/pg_control pg_data/postgresql.auto.conf copy-data/log", false, true),
-            ("pg_data/PG_VERSION pg_data/global/pg_control pg_data.rewind", true, true),
             ("pg_data/global/pg_control", false, false),
             ("pg_data/unknown", false, false),
             (".multigres-bootstrap-in-progress", false, false),
@@ -131,9 +139,27 @@ mod tests {
             assert_eq!(settings.starts_with("\n# Archive mode"), finishes, "{files}: {settings}");
             let marker = read(&volume, "data/pg_data/multigres/MULTIGRES_INITIALIZED");
             assert_eq!(marker == "initialized\n", finishes, "{files}");
-            for left in ["data/copy-data", "data/pg_data.rewind"] {
-                assert!(!volume.path().join(left).exists(), "{files}: {left}");
-            }
+            assert!(!volume.path().join("data/copy-data").exists(), "{files}");
+        }
+    }
+
+    fn shard() -> MultiShardSpec {
+        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
+        shard.pods.workload_revision = Some(Feature::FirstCopy.since());
+        shard
+    }
+
+    #[test]
+    fn partly_rewound_data_is_replaced_only_while_the_others_serve_writes() {
+        for (serving, ready, is_replaced) in [("True", 2, true), ("True", 3, false), ("Unknown", 2, false)] {
+            let status = json!({"servingWrites": serving, "readyInstances": ready, "desiredInstances": 3});
+            let (_, script) = file(&shard(), Some(&from_value(status).unwrap())).unwrap();
+            let files = "pg_data/PG_VERSION pg_data/global/pg_control pg_data.rewind";
+            let (volume, output) = run_script(&script, files, LISTED, "", "");
+            assert_eq!(output.status.success(), is_replaced, "{serving} {ready}: {output:?}");
+            assert_eq!(read(&volume, "asked").contains("--set=B"), is_replaced, "{serving} {ready}");
+            assert_eq!(volume.path().join("data/pg_data.rewind").exists(), !is_replaced, "{serving} {ready}");
         }
     }
 
@@ -149,9 +175,7 @@ mod tests {
             assert_eq!(volume.path().join("data/of-a-new-shard").exists(), stays_new, "{files}");
             assert_eq!((output.status.code(), read(&volume, "words").as_str()), (Some(code), words));
         }
-        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
-        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
-        shard.pods.workload_revision = Some(Feature::FirstCopy.since());
+        let shard = shard();
         let status: MultiShardStatus = from_value(json!({"initialized": "True"})).unwrap();
         assert!(file(&shard, None).unwrap().1.starts_with("ADVICE=''"));
         assert!(file(&shard, Some(&status)).unwrap().1.starts_with("ADVICE='Make"));

@@ -193,13 +193,14 @@ track_commit_timestamp setting:       off
     }
 
     #[test]
-    fn a_rewind_outlives_its_caller() {
+    fn a_rewind_outlives_its_caller_and_leaves_a_standby() {
         let rewind = ": >began; until [ -e go ]; do sleep 0.1; done; echo rewinding from 0/1";
         let command = format!(
-            "{{ pg_rewind -R & until [ -e began ]; do sleep 0.1; done; kill $!; wait; {USES} : >go; }} | cat; {USES}"
+            "{{ pg_rewind & until [ -e began ]; do sleep 0.1; done; kill $!; wait; {USES} : >go; }} | cat; \
+             {USES} ls data/standby.signal"
         );
         let uses = with_scripts(17, [("pg_ctl", ""), ("pg_rewind", rewind)], &command);
-        assert_eq!(uses, "rewinding from 0/1\nstarts\nrewinds\n");
+        assert_eq!(uses, "rewinding from 0/1\nstarts\nrewinds\ndata/standby.signal\n");
     }
 
     /// Runs `pg_ctl` as pgctld does, twice, with data that has these further files. Returns the arguments of PostgreSQL's

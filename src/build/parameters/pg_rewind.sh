@@ -24,8 +24,12 @@ esac
     : >"$UNFINISHED"
     sync "${PGDATA%/*}"
     code=0
-    LC_ALL=C pg_rewind "$@" >"$UNFINISHED" 2>&1 || code=$?
-    output=$(cat "$UNFINISHED")
+    output=$(LC_ALL=C pg_rewind "$@" 2>&1) || code=$?
+    if [ "$code" = 0 ]; then
+        # pg_rewind removes this file. Without a caller that creates it again, the instance would start as a second primary.
+        : >"$PGDATA/standby.signal"
+        sync "$PGDATA"
+    fi
     # pg_rewind changes nothing before it prints these words.
     if [ "$code" = 0 ] || [ "${output#*rewinding from}" = "$output" ]; then
         rm "$UNFINISHED"
