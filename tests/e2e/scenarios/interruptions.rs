@@ -77,7 +77,9 @@ pub async fn a_drain_ends_the_wait_for_a_checkpoint(bench: &mut Bench) -> anyhow
 /// A standby is left as by a rewind that has lost its source.
 pub async fn an_aborted_rewind_is_replaced_by_a_copy(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, node) = bench.cluster().await?;
-    let standby = cluster.see().await?.standby().context("no standby")?;
+    // For some seconds after a pod was replaced, one orchestrator removes it from the cohort while the other adds it.
+    sleep(Duration::from_secs(20)).await;
+    let standby = cluster.settled().await?.standby().context("no standby")?;
     let pod = cluster.api::<Pod>().get(&standby).await?;
     let server = postmaster(&node.processes(&container(&pod, "pgctld")?).await?).context("no postmaster")?;
     let episode = Episode::begin(cluster, "a rewind aborted");
