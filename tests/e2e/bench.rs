@@ -1,6 +1,7 @@
 //! The test bench that all scenarios share: a node with the operator, and the cluster that most of them use.
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Instant;
 use std::{fs, io};
 
@@ -154,6 +155,9 @@ impl Bench {
         for namespace in scenarios::namespaces() {
             diagnose_database(&kubectl, namespace).await?;
         }
+        let mut ps = Command::new("ps");
+        ps.args(["axf", "--width=200", "-o", "pid,stat,wchan:20,etime,time,args"]);
+        eprintln!("$ ps\n{}", self.node.exec(&ps).await.unwrap_or_else(|error| format!("{error:#}")));
         Ok(())
     }
 }

@@ -191,6 +191,11 @@ impl Cluster {
         self.kubectl(&[&["exec", pod, "-c", "multipooler", "--"], command].concat()).await
     }
 
+    /// Runs a script in the container of PostgreSQL.
+    pub async fn shell_beside_postgres(&self, pod: &str, script: &str) -> anyhow::Result<String> {
+        self.kubectl(&["exec", pod, "-c", "pgctld", "--", "sh", "-c", script]).await
+    }
+
     pub fn api<K>(&self) -> Api<K>
     where
         K: kube::Resource<Scope = kube::core::NamespaceResourceScope>,

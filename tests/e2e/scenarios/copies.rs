@@ -70,15 +70,12 @@ pub async fn a_slow_copy_resumes(bench: &mut Bench) -> anyhow::Result<()> {
 }
 
 async fn slow_backup(cluster: &Cluster, throttle: Throttle, lasts: Duration) -> anyhow::Result<()> {
-    let mut growth = Growth::of("the backup", lasts);
-    loop {
+    let progress = || async {
         let running = part(&cluster.api::<MultigresBackup>().get(SLOW).await?)?;
         ensure!(running.backup_id.is_none() && running.error.is_none(), "it has ended early: {running:?}");
-        if growth.is_enough(cluster, running.progress)? {
-            break;
-        }
-        sleep(Duration::from_secs(1)).await;
-    }
+        Ok(running.progress)
+    };
+    grows(cluster, "the backup", lasts, progress).await?;
     drop(throttle);
     completed(cluster, SLOW).await.map(drop)
 }
@@ -93,44 +90,40 @@ async fn slow_copy(
     let mut throttle = Throttle::start(node, "restore", rate)?;
     lose_volume(cluster, pod).await?;
     throttle.applies().await?;
-    let mut growth = Growth::of("the first copy", lasts);
-    loop {
-        let progress = cluster.see().await?.shard_status().copies.remove(pod);
-        if growth.is_enough(cluster, progress)? {
-            break;
-        }
-        sleep(Duration::from_secs(1)).await;
-    }
+    let progress = || async { Ok(cluster.see().await?.shard_status().copies.remove(pod)) };
+    grows(cluster, "the first copy", lasts, progress).await?;
     cluster.kubectl(&["exec", pod, "-c", "copy-data", "--", "ln", COPY_LOG, KEPT_LOG]).await?;
     cluster.show(&["delete", "pod", pod, "--now"]).await.map(drop)
 }
 
-/// The progress that a status has shown for a copy.
-struct Growth {
-    what: &'static str,
-    until: Instant,
-    bytes: Vec<i64>,
-}
-
-impl Growth {
-    fn of(what: &'static str, lasts: Duration) -> Self {
-        Self { what, until: Instant::now() + lasts, bytes: Vec::new() }
-    }
-
-    /// True if the copy has lasted long enough, has grown twice, and is not finished.
-    fn is_enough(&mut self, cluster: &Cluster, progress: Option<CopyProgress>) -> anyhow::Result<bool> {
-        let (what, last) = (self.what, self.bytes.last().copied().unwrap_or(0));
-        let is_in_time = Instant::now() < self.until + PATIENCE;
-        ensure!(is_in_time, "{what} shows no growing progress: {:?} bytes, then {progress:?}", self.bytes);
-        let Some(progress) = progress else { return Ok(false) };
-        ensure!(progress.bytes >= last, "{what} has begun again after {last} bytes: {progress:?}");
-        if progress.bytes > last {
-            ensure!(progress.bytes < progress.total_bytes, "{what} was too fast for this test: {progress:?}");
-            cluster.report.note(&format!("{what}: {}", json!(progress)));
-            self.bytes.push(progress.bytes);
+/// Waits until a copy has lasted long enough, and its progress has grown twice. It must not be finished by then.
+async fn grows<Reading: Future<Output = anyhow::Result<Option<CopyProgress>>>>(
+    cluster: &Cluster,
+    what: &str,
+    lasts: Duration,
+    progress: impl Fn() -> Reading,
+) -> anyhow::Result<()> {
+    let (until, mut bytes) = (Instant::now() + lasts, Vec::new());
+    let grown = async {
+        loop {
+            if let Some(progress) = progress().await? {
+                let last = bytes.last().copied().unwrap_or(0);
+                ensure!(progress.bytes >= last, "{what} has begun again after {last} bytes: {progress:?}");
+                if progress.bytes > last {
+                    let is_partial = progress.bytes < progress.total_bytes;
+                    ensure!(is_partial, "{what} was too fast for this test: {progress:?}");
+                    cluster.report.note(&format!("{what}: {}", json!(progress)));
+                    bytes.push(progress.bytes);
+                }
+                if bytes.len() >= 2 && progress.seconds_left.is_some() && Instant::now() >= until {
+                    return Ok(());
+                }
+            }
+            sleep(Duration::from_secs(1)).await;
         }
-        Ok(self.bytes.len() >= 2 && progress.seconds_left.is_some() && Instant::now() >= self.until)
-    }
+    };
+    let grown = timeout(lasts + PATIENCE, grown).await;
+    grown.with_context(|| format!("{what} shows no growing progress: {bytes:?} bytes"))?
 }
 
 async fn the_log_reaches_kubectl(cluster: &Cluster) -> anyhow::Result<()> {
@@ -213,7 +206,7 @@ async fn compare(
     );
     // After a failure, the error about the missing duration shows the log.
     let script = format!(r#"PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE") {plain} 2>&1 || true"#);
-    let output = cluster.kubectl(&["exec", pod, "-c", "pgctld", "--", "sh", "-c", &script]).await?;
+    let output = cluster.shell_beside_postgres(pod, &script).await?;
     cluster.report.command(&plain, "");
     let (own, plain) = (seconds(log, command)?, seconds(&output, command)?);
     Ok(format!("| {command} | {own:.1} | {plain:.1} | {:.2} |", own / plain))

@@ -52,7 +52,7 @@ async fn diverged_wal_is_kept(cluster: &Cluster, pod: &str, segment: &str) -> an
         "mkdir -p /data/diverged/data/pg_wal && cd /data/diverged/data && mv /data/fetched pg_wal/{segment} \
          && echo {timeline} {fork} >pg_wal/000000FF.history && {RESTORE_WAL} {segment} cut 2>&1; rm -r /data/diverged"
     );
-    let answer = cluster.kubectl(&["exec", pod, "-c", "pgctld", "--", "sh", "-c", &script]).await?;
+    let answer = cluster.shell_beside_postgres(pod, &script).await?;
     ensure!(answer.contains("needs a rewind"), "WAL that a rewind needs would be replaced: {answer}");
     Ok(())
 }
