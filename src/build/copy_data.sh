@@ -6,6 +6,8 @@ set -eu
 STATE=/data/copy-data
 # This file lets an instance try the first backup again. The status counts the data of a failed attempt as the shard's.
 NEW=/data/of-a-new-shard
+# This file exists once an attempt has waited for a backup.
+AWAITED=/data/awaited-a-backup
 export PGDATA=/data/pg_data
 export PGBACKREST_CONFIG=/dev/null PGBACKREST_STANZA=multigres PGBACKREST_PG1_PATH="$PGDATA"
 export PGBACKREST_LOCK_PATH="$STATE" PGBACKREST_SPOOL_PATH="$STATE" PGBACKREST_LOG_PATH="$STATE"
@@ -19,13 +21,29 @@ is_unfinished() {
     [ -d "$STATE" ] || [ -f "$PGDATA/backup.manifest" ]
 }
 
+newest_backup() {
+    backups | sed -n 's/ [0-9]* false$//p' | tail -n 1
+}
+
+# A shard counts as having data while its first backup still runs. Only one attempt waits for it, because the status shows no
+# failure during an attempt.
+awaited_backup() {
+    [ ! -e "$AWAITED" ] || return 0
+    : >"$AWAITED"
+    for _ in $(seq 30); do
+        sleep 2
+        ! newest_backup | grep . || break
+    done
+}
+
 copy() {
-    newest=$(backups | sed -n 's/ [0-9]* false$//p' | tail -n 1)
+    newest=$(newest_backup)
+    if [ -z "$newest" ] && ! is_unfinished && { [ -z "$ADVICE" ] || [ -e "$NEW" ]; }; then
+        : >"$NEW"
+        exit 0
+    fi
+    newest=${newest:-$(awaited_backup)}
     if [ -z "$newest" ]; then
-        if ! is_unfinished && { [ -z "$ADVICE" ] || [ -e "$NEW" ]; }; then
-            : >"$NEW"
-            exit 0
-        fi
         why=$(pgbackrest info 2>&1 | sed -n 's/:$//; s/^ *status: error (\(.*\))/\1/p; s/.*\(Error]\|ERROR:\) //p' | tail -n 1)
         fail "no backup can be read${why:+ ($why)}. ${ADVICE:-Make the repository readable}"
     fi
@@ -48,7 +66,7 @@ finish() {
     sync "$STATE/settings"
     mv "$STATE/settings" "$PGDATA/postgresql.auto.conf"
     echo initialized >"$PGDATA/multigres/MULTIGRES_INITIALIZED"
-    rm -rf "$PGDATA/backup.manifest" "$NEW" "$STATE"
+    rm -rf "$PGDATA/backup.manifest" "$NEW" "$AWAITED" "$STATE"
 }
 
 [ ! -e /data/.multigres-bootstrap-in-progress ] || exit 0

@@ -182,6 +182,17 @@ mod tests {
     }
 
     #[test]
+    fn the_first_attempt_waits_for_the_first_backup_of_the_shard() {
+        let script = format!("sleep() {{ command sleep 0.01; BACKUPS=A:false; }}\n{SCRIPT}");
+        for (files, copies) in [("", true), ("awaited-a-backup", false)] {
+            let (volume, output) = run_script(&script, files, "", "Act", "");
+            assert_eq!(output.status.success(), copies, "{files}: {output:?}");
+            assert_eq!(read(&volume, "asked").contains("--set=A "), copies, "{files}");
+            assert_eq!(volume.path().join("data/awaited-a-backup").exists(), !copies, "{files}");
+        }
+    }
+
+    #[test]
     fn a_copy_shows_its_progress_and_stays_unfinished_after_a_failure_or_a_signal() {
         let signal = "kill -TERM $$; while kill -0 $$; do sleep; done";
         for (end, code) in [(":", 1), (signal, 143)] {

@@ -118,6 +118,7 @@ goes_beyond() {
 
 # Fetches a segment, and keeps only what was written before the fork at the position $3.
 fetch_until() {
+    number=${1#????????}
     bytes=$(($3 - $(position "${number%????????}" "${number#????????}000000")))
     [ "$bytes" -gt 0 ] || leave_out "$1" "the timeline has ended by then"
     if [ "$bytes" -ge "$SIZE" ]; then
@@ -146,8 +147,7 @@ case $1 in
     else
         history=$(own_history)
     fi
-    number=${1#????????}
-    left=$(left_at $((0x${1%"$number"})) "$history")
+    left=$(left_at $((0x${1%????????????????})) "$history")
     if [ -n "$left" ]; then
         fetch_until "$1" "$2" "$left"
         exit
