@@ -30,11 +30,8 @@ newest_backup() {
 awaited_backup() {
     [ ! -e "$AWAITED" ] || return 0
     : >"$AWAITED"
-    end=$(($(date +%s) + 60))
     for _ in $(seq 30); do
         sleep 2
-        # A single listing can take minutes if the bucket does not answer.
-        [ "$(date +%s)" -lt "$end" ] || break
         ! newest_backup | grep . || break
     done
 }

@@ -183,10 +183,8 @@ mod tests {
 
     #[test]
     fn the_first_attempt_waits_for_the_first_backup_of_the_shard() {
-        for (files, seconds, copies) in [("", 59, true), ("", 60, false), ("awaited-a-backup", 2, false)] {
-            let script = format!(
-                "now=0; date() {{ echo $now; }}; sleep() {{ command sleep 0.01; BACKUPS=A:false now={seconds}; }}\n{SCRIPT}"
-            );
+        let script = format!("sleep() {{ command sleep 0.01; BACKUPS=A:false; }}\n{SCRIPT}");
+        for (files, copies) in [("", true), ("awaited-a-backup", false)] {
             let (volume, output) = run_script(&script, files, "", "Act", "");
             assert_eq!(output.status.success(), copies, "{files}: {output:?}");
             assert_eq!(read(&volume, "asked").contains("--set=A "), copies, "{files}");
