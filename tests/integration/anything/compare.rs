@@ -12,13 +12,8 @@ use serde_json::{Map, Value, json};
 use super::objects::{Key, Objects, key, text};
 
 /// Annotations that Kubernetes sets itself.
-const OF_KUBERNETES: [&str; 5] = [
-    "deployment.kubernetes.io/",
-    "pv.kubernetes.io/",
-    "volume.kubernetes.io/",
-    "volume.beta.kubernetes.io/",
-    "endpoints.kubernetes.io/",
-];
+const OF_KUBERNETES: [&str; 4] =
+    ["deployment.kubernetes.io/", "pv.kubernetes.io/", "volume.kubernetes.io/", "volume.beta.kubernetes.io/"];
 /// Fields in which an existing claim may keep the values of an earlier spec.
 const FIXED_IN_CLAIMS: [&str; 3] =
     ["/spec/storageClassName", "/spec/accessModes", "/spec/resources/requests/storage"];

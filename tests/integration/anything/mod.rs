@@ -226,10 +226,10 @@ async fn apply_one_afresh(world: &mut World, requests: &Requests) -> Option<Valu
     Some(spec)
 }
 
-/// Waits until all objects are as expected, or until a timeout. Instances that block a rollout are stopped: with
-/// fake nodes, their roles are unknown, so the operator may replace no other instance.
+/// Waits until all objects are as expected, or until the differences stop getting fewer. Instances that block a rollout
+/// are stopped: with fake nodes, their roles are unknown, so the operator may replace no other instance.
 async fn until_converged(worlds: &[World], specs: &[Option<Value>], requests: &Requests) -> Vec<Comparison> {
-    let began = Instant::now();
+    let (mut fewest, mut progressed) = (usize::MAX, Instant::now());
     let expected: Vec<Vec<Key>> = specs.iter().map(|spec| expected(spec.as_ref())).collect();
     loop {
         let reading = Instant::now();
@@ -239,8 +239,11 @@ async fn until_converged(worlds: &[World], specs: &[Option<Value>], requests: &R
             .zip(&expected)
             .map(|(world, expected)| compare_world(world, expected, &objects))
             .collect();
-        let is_done = compared.iter().all(|comparison| comparison.differences.is_empty());
-        if is_done || began.elapsed() > PATIENCE {
+        let left: usize = compared.iter().map(|comparison| comparison.differences.len()).sum();
+        if left < fewest {
+            (fewest, progressed) = (left, Instant::now());
+        }
+        if left == 0 || progressed.elapsed() > PATIENCE {
             return compared;
         }
         let stale = compared.iter().flat_map(|comparison| &comparison.stale_pods);

@@ -51,7 +51,7 @@ impl Report {
         if !wrong.is_empty() {
             let (steps, wrong) = (world.log.join("\n  "), wrong.join("\n  "));
             let seed = world.seed;
-            self.failures.push(format!("seed {seed:016x}:\n  {steps}\nthen:\n  {wrong}"));
+            self.failures.push(format!("seed {seed:016x}:\n  {wrong}\nafter:\n  {steps}"));
             println!("{}", self.failures.last().unwrap());
         }
     }
