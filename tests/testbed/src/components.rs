@@ -170,7 +170,8 @@ pub fn controller_manager(state: &State) -> anyhow::Result<Command> {
         "--root-ca-file=pki/ca.crt",
         "--cluster-signing-cert-file=pki/ca.crt",
         "--cluster-signing-key-file=pki/ca.key",
-        "--controllers=*",
+        // Nothing reads Endpoints, and their updates would load the API server. kube-proxy reads EndpointSlices.
+        "--controllers=*,-endpoints-controller",
         "--concurrent-namespace-syncs=20",
         "--pvclaimbinder-sync-period=2s",
     ]);
