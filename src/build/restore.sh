@@ -157,7 +157,7 @@ unread() {
         for history in "$PGDATA"/pg_wal/*.history; do :; done
         tail -n 1 "$history" | (
             read -r timeline at _
-            read -r newest <"$STATE/newest"
+            read -r newest <"$STATE/newest" || exec echo 'the WAL in the repository cannot be listed'
             last=$(printf '%08X%08X%08X' "$timeline" "0x${at%/*}" "$((0x${at#*/} >> 24))")
             # Names begin with the timeline. PostgreSQL finds no timeline after one whose history file is missing.
             expr "$newest" \<= "$last" >/dev/null ||

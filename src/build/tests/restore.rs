@@ -23,6 +23,7 @@ esac"#;
 /// Replaces psql. Returns the number of backups that the script has taken, or of other ones. Fails unless the
 /// search path excludes functions that users of the source have created.
 const PSQL: &str = r#"case $PGOPTIONS in '-c search_path=pg_catalog,pg_temp -c role=none '*) ;; *) exit 9 ;; esac
+echo "$PGOPTIONS" >options
 case $* in
 *'\password postgres') cat >typed ;;
 *same=*) ;;
@@ -50,6 +51,10 @@ struct Ended {
     sent: String,
     /// Answers to psql's question for a password.
     typed: String,
+    /// Options of the last session of psql.
+    options: String,
+    /// True if the next pod would not fetch the backup again.
+    is_fetched: bool,
     last_words: String,
 }
 
@@ -94,6 +99,8 @@ fn run(arguments: &[&str], files: &[(&str, &str)]) -> Ended {
         controlled: read("controlled"),
         sent: read("sent"),
         typed: read("typed"),
+        options: read("options"),
+        is_fetched: at("data/restore/fetched").exists(),
         last_words: read("words"),
     }
 }
@@ -166,6 +173,23 @@ fn a_restore_fails_if_it_ends_before_the_newest_segment_of_any_timeline() {
         let ended = run(&["drill", "--type=default"], &files);
         assert_eq!(ended.code, Some(i32::from(!is_complete)), "{newest}: {}", ended.last_words);
         assert_eq!(ended.last_words.contains("WAL is missing from 1/50000A0 on"), !is_complete, "{newest}");
+    }
+}
+
+#[test]
+fn a_restore_begins_again_if_it_cannot_list_the_wal() {
+    let history = ("data/pg_data/pg_wal/00000002.history", "1\t0/4000000\twhy\n");
+    let files = [("info", "status: error (other)"), history, ("data/pg_data/PG_VERSION", "17")];
+    let ended = run(&["drill", "--type=default"], &files);
+    assert_eq!(ended.last_words.trim(), "restore the backup: the WAL in the repository cannot be listed");
+    assert_eq!((ended.code, ended.is_fetched), (Some(1), false));
+}
+
+#[test]
+fn no_limit_of_transactions_ends_a_restore() {
+    for (version, knows_the_limit) in [("16\n", false), ("17\n", true), ("20\n", true)] {
+        let ended = backup(&[("data/pg_data/PG_VERSION", version)]);
+        assert_eq!(ended.options.contains("-c transaction_timeout=0"), knows_the_limit, "{version}");
     }
 }
 
