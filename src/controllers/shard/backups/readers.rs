@@ -27,20 +27,18 @@ pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
         job(other, other.spec.names().restore())
             .is_some_and(|job| may_read(job, now) || (is_copying(other) && job.ended.is_none()))
     };
-    let readers = cx
-        .stores
-        .shards
-        .state()
-        .into_iter()
-        .filter(|other| is_restored_from(other, shard) && restores(other));
-    let (near, far): (Vec<_>, Vec<_>) = readers.partition(|other| other.namespace() == shard.namespace());
-    let awaited = cx.shards.backups.known(shard.uid_str(), |known| {
-        known.far_readers = (!far.is_empty()).then(|| known.far_readers.unwrap_or(now));
-        known.far_readers
-    });
-    !near.is_empty()
-        || awaited.is_some_and(|since| now.duration_since(since) < FAR_TIMEOUT)
+    let shards = cx.stores.shards.state();
+    let readers = shards.iter().filter(|other| is_restored_from(other, shard) && restores(other));
+    let readers: Vec<&str> = readers.map(|reader| reader.namespace_str()).collect();
+    let namespace = shard.namespace_str();
+    cx.shards.backups.known(shard.uid_str(), |known| awaits(namespace, &readers, &mut known.far_readers, now))
         || job(shard, shard.spec.names().drill()).is_some_and(|job| job.ended.is_none() && may_read(job, now))
+}
+
+/// True if a shard waits for restores in these namespaces. `far_since` keeps the time since which other namespaces read.
+fn awaits(namespace: &str, readers: &[&str], far_since: &mut Option<Timestamp>, now: Timestamp) -> bool {
+    *far_since = readers.iter().any(|reader| *reader != namespace).then(|| far_since.unwrap_or(now));
+    readers.contains(&namespace) || far_since.is_some_and(|since| now.duration_since(since) < FAR_TIMEOUT)
 }
 
 /// True if a pod of the shard has lately reported progress in copying a backup.
@@ -142,6 +140,25 @@ mod tests {
             let restored =
                 placed(shard("ns", "restored", &json!({"database": "orders", "shard": range})), place);
             assert_eq!(is_restored_from(&restored, &source), expected, "{place:?} {range:?}");
+        }
+    }
+
+    #[test]
+    fn backups_wait_for_other_namespaces_for_at_most_three_days_in_a_row() {
+        let mut far_since = None;
+        for (hour, readers, expected) in [
+            (0, "", false),
+            (1, "other", true),
+            (72, "third", true),
+            (73, "other", false),
+            (74, "other own", true),
+            (75, "other", false),
+            (76, "", false),
+            (77, "other", true),
+        ] {
+            let readers: Vec<&str> = readers.split_whitespace().collect();
+            let now = Timestamp::UNIX_EPOCH + SignedDuration::from_hours(hour);
+            assert_eq!(awaits("own", &readers, &mut far_since, now), expected, "{hour} {readers:?}");
         }
     }
 
