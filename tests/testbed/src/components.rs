@@ -162,7 +162,7 @@ pub fn apiserver(state: &State, address: IpAddr, port: u16) -> anyhow::Result<Co
 
 /// The built-in controllers, with higher limits for requests, so that tests do not wait for the client's
 /// throttling.
-pub fn controller_manager(state: &State) -> anyhow::Result<Command> {
+pub fn controller_manager(state: &State, pods_run: bool) -> anyhow::Result<Command> {
     let mut command = command(&KUBE_CONTROLLER_MANAGER, state)?;
     command.args(client_flags(CONTROLLER_MANAGER_USER)).args([
         "--use-service-account-credentials=true",
@@ -170,8 +170,8 @@ pub fn controller_manager(state: &State) -> anyhow::Result<Command> {
         "--root-ca-file=pki/ca.crt",
         "--cluster-signing-cert-file=pki/ca.crt",
         "--cluster-signing-key-file=pki/ca.key",
-        // Nothing reads Endpoints, and their updates would load the API server. kube-proxy reads EndpointSlices.
-        "--controllers=*,-endpoints-controller",
+        // Endpoints load the API server, which needs them only to forward requests to real pods.
+        if pods_run { "--controllers=*" } else { "--controllers=*,-endpoints-controller" },
         "--concurrent-namespace-syncs=20",
         "--pvclaimbinder-sync-period=2s",
     ]);

@@ -161,7 +161,8 @@ impl ControlPlane {
     }
 
     pub(crate) async fn start_controllers(&mut self, storage: Storage) -> anyhow::Result<()> {
-        self.spawn(KUBE_CONTROLLER_MANAGER.name(), components::controller_manager(&self.state)?)?;
+        let pods_run = !matches!(storage, Storage::Nowhere);
+        self.spawn(KUBE_CONTROLLER_MANAGER.name(), components::controller_manager(&self.state, pods_run)?)?;
         volumes::create_storage_classes(self.client()).await?;
         let provisioner = client_config(&self.state.kubeconfig(PROVISIONER)).await?;
         self.provisioner = Some(volumes::provision(provisioner, storage)?);
