@@ -16,7 +16,7 @@ pub mod secrets;
 mod bucket_check;
 mod container;
 mod first_backup;
-mod first_copy;
+pub mod first_copy;
 mod hang;
 mod key_reload;
 mod manifest;

@@ -5,8 +5,8 @@
 
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 
-use super::Manifest;
 use super::pgbackrest::SETTINGS;
+use super::{Manifest, multi_shard};
 use crate::topology::Owner;
 
 /// Exit code of the script if the prefix has the mark of another owner.
@@ -23,12 +23,7 @@ pub fn add_script(shard: &MultiShard, owner: &Owner, manifests: &mut [Manifest])
     if (has_data && !is_moving) || shard.spec.backup.s3.is_none() {
         return;
     }
-    let name = shard.spec.names().pg_hba();
-    for manifest in
-        manifests.iter_mut().filter(|found| found.resource.kind == "ConfigMap" && found.name == name)
-    {
-        manifest.set_file(FILE, for_new_shard(owner));
-    }
+    multi_shard::set_script(shard, manifests, FILE, for_new_shard(owner));
 }
 
 fn for_new_shard(owner: &Owner) -> String {

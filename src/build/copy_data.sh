@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # Gives an instance without data the newest backup, and leaves the directory as a pooler of Multigres v0.1.0 would.
 # $ADVICE says what to do without a backup. It is empty for a new shard, whose poolers then create the first one.
+# $RETAINED lists the pods of a new shard whose volumes are older than the shard. $HAD_BACKUP is set after its first backup.
 set -eu
 # This directory exists while a copy is unfinished.
 STATE=/data/copy-data
@@ -30,22 +31,33 @@ newest_backup() {
 awaited_backup() {
     [ ! -e "$AWAITED" ] || return 0
     : >"$AWAITED"
-    for _ in $(seq 30); do
-        sleep 2
+    end=$(($(date +%s) + 60))
+    while sleep 2 && [ "$(date +%s)" -lt "$end" ]; do
         ! newest_backup | grep . || break
     done
 }
 
+# True if the pooler may create an empty database.
+may_begin() {
+    ! is_unfinished && [ -z "${HAD_BACKUP:-}" ] || return 1
+    [ ! -e "$NEW" ] || return 0
+    [ -z "$ADVICE" ] || return 1
+    [ -n "${RETAINED:-}" ] || return 0
+    # The retained volumes may have data, unless this empty one is among them and has never waited for a backup.
+    [ ! -e "$AWAITED" ] && echo " $RETAINED " | grep -qF " $(uname -n) "
+}
+
 copy() {
     newest=$(newest_backup)
-    if [ -z "$newest" ] && ! is_unfinished && { [ -z "$ADVICE" ] || [ -e "$NEW" ]; }; then
+    if [ -z "$newest" ] && may_begin; then
         : >"$NEW"
         exit 0
     fi
     newest=${newest:-$(awaited_backup)}
     if [ -z "$newest" ]; then
         why=$(pgbackrest info 2>&1 | sed -n 's/:$//; s/^ *status: error (\(.*\))/\1/p; s/.*\(Error]\|ERROR:\) //p' | tail -n 1)
-        fail "no backup can be read${why:+ ($why)}. ${ADVICE:-Make the repository readable}"
+        lost=${RETAINED:+. If it is lost, run kubectl multigres backup with --new-repository once the retained data of $RETAINED is served}
+        fail "no backup can be read${why:+ ($why)}. ${ADVICE:-Make the repository readable$lost}"
     fi
     mkdir -p "$STATE"
     # A pooler may have tried to start PostgreSQL on its partial copy.

@@ -5,13 +5,13 @@
 
 use k8s_openapi::api::core::v1::Container;
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, ShardPool, Truth};
+use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, MultiShardStatus, ShardPool, Truth};
 
 use super::container::container;
 use super::parameters::CONFIGURATION_PATH;
 use super::pooler::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, POOLER_DIR};
 use super::repository::{self, Repository};
-use super::{bucket_check, own_image, recovery, volume};
+use super::{Manifest, bucket_check, multi_shard, own_image, recovery, volume};
 
 /// Name of the init container.
 const NAME: &str = "copy-data";
@@ -38,7 +38,20 @@ pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option
         status.serving_writes == Truth::True && status.ready_instances < status.desired_instances
     };
     let others = if status.is_some_and(serves_without_one) { "OTHERS_SERVE=yes\n" } else { "" };
-    shard.pods.has(Feature::FirstCopy).then(|| (FILE, format!("ADVICE='{advice}'\n{others}{SCRIPT}")))
+    let last_backup = status.and_then(|status| status.backup.as_ref()?.last_successful.as_ref());
+    let backup = if last_backup.is_some() { "HAD_BACKUP=yes\n" } else { "" };
+    shard.pods.has(Feature::FirstCopy).then(|| (FILE, format!("ADVICE='{advice}'\n{others}{backup}{SCRIPT}")))
+}
+
+/// Tells the script of a new shard which pods have retained volumes, so that no other pod creates an empty database.
+pub fn name_retained(shard: &MultiShard, pods: &[String], manifests: &mut [Manifest]) {
+    let status = shard.status.as_ref();
+    if !pods.is_empty()
+        && bucket_check::is_new(&shard.spec, status)
+        && let Some((name, script)) = file(&shard.spec, status)
+    {
+        multi_shard::set_script(shard, manifests, name, format!("RETAINED='{}'\n{script}", pods.join(" ")));
+    }
 }
 
 /// The init container that runs the script. After a return to an older revision, the ConfigMap lacks it.
@@ -71,13 +84,18 @@ mod tests {
     use std::fs;
     use std::process::{Command, Output};
 
+    use k8s_openapi::api::core::v1::ConfigMap;
     use serde_json::{from_value, json};
     use tempfile::TempDir;
 
     use super::*;
+    use crate::build::{Build, Environment};
 
     /// Replaces pgBackRest, and shortens pauses. `$DURING` runs in the middle of a restore.
-    const PROGRAMS: &str = r#"sleep() { command sleep 0.01; }
+    const PROGRAMS: &str = r#"now=0
+    sleep() { command sleep 0.01; now=$((now + ${1:-0})); }
+    date() { echo "$now"; }
+    uname() { echo pod-1; }
     pgbackrest() {
         case $* in
         *json*) for backup in $BACKUPS; do
@@ -182,9 +200,42 @@ mod tests {
     }
 
     #[test]
-    fn the_first_attempt_waits_for_the_first_backup_of_the_shard() {
-        let script = format!("sleep() {{ command sleep 0.01; BACKUPS=A:false; }}\n{SCRIPT}");
-        for (files, copies) in [("", true), ("awaited-a-backup", false)] {
+    fn no_instance_starts_without_a_backup_once_the_shard_had_one() {
+        for (last, begins) in [(None, true), (Some("2026-11-30T02:00:00Z"), false)] {
+            let status = json!({"initialized": "True", "backup": {"lastSuccessful": last}});
+            let (_, script) = file(&shard(), Some(&from_value(status).unwrap())).unwrap();
+            let (_, output) = run_script(&script, "of-a-new-shard", "", "", "");
+            assert_eq!(output.status.success(), begins, "{last:?}: {output:?}");
+        }
+    }
+
+    #[test]
+    fn beside_retained_volumes_only_an_unused_one_starts_without_a_backup() {
+        let shard = MultiShard::new("shard", shard());
+        for (retained, files, backups, starts) in [
+            ("", "", "", true),
+            ("", "awaited-a-backup", "", true),
+            ("pod-0 pod-1", "", "", true),
+            ("pod-0 pod-1", "awaited-a-backup", "", false),
+            ("pod-0 pod-10", "", "", false),
+            ("pod-0 pod-10", "", LISTED, true),
+        ] {
+            let mut manifests = shard.build(&Environment::default());
+            let pods: Vec<String> = retained.split_whitespace().map(String::from).collect();
+            name_retained(&shard, &pods, &mut manifests);
+            let mut maps = manifests.into_iter().filter_map(|found| from_value::<ConfigMap>(found.body).ok());
+            let script = maps.find_map(|map| map.data?.remove(FILE)).unwrap();
+            let (volume, output) = run_script(&script, files, backups, "", "");
+            assert_eq!(output.status.success(), starts, "{retained} {files}: {output:?}");
+            assert_eq!(read(&volume, "words").contains(&format!("data of {retained} is")), !starts);
+        }
+    }
+
+    #[test]
+    fn the_first_attempt_waits_a_minute_for_the_first_backup_of_the_shard() {
+        for (files, seconds, copies) in [("", 59, true), ("", 60, false), ("awaited-a-backup", 2, false)] {
+            let script =
+                format!("sleep() {{ command sleep 0.01; BACKUPS=A:false now={seconds}; }}\n{SCRIPT}");
             let (volume, output) = run_script(&script, files, "", "Act", "");
             assert_eq!(output.status.success(), copies, "{files}: {output:?}");
             assert_eq!(read(&volume, "asked").contains("--set=A "), copies, "{files}");

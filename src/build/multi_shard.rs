@@ -21,6 +21,16 @@ use super::{
     network_policy, parameters, recovery, shard_map, volume,
 };
 
+/// Sets a script in the ConfigMap among the manifests of a shard.
+pub fn set_script(shard: &MultiShard, manifests: &mut [Manifest], key: &str, script: String) {
+    let name = shard.spec.names().pg_hba();
+    if let Some(found) =
+        manifests.iter_mut().find(|found| found.resource.kind == "ConfigMap" && found.name == name)
+    {
+        found.set_file(key, script);
+    }
+}
+
 impl Build for MultiShard {
     fn build(&self, env: &Environment) -> Vec<Manifest> {
         let shard = ShardBuilder::of(self);

@@ -154,6 +154,21 @@ fn are_all_since(time: Timestamp, expected: &[String], seen: &[(ObjectKey, Obser
         && seen.iter().all(|(_, claim)| created(claim).is_some_and(|created| created >= time))
 }
 
+/// The pods of these manifests whose data volumes are older than their shard.
+pub fn retained(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> Vec<String> {
+    let Some(created) = shard.creation_timestamp() else { return Vec::new() };
+    pods_before(created.0, &expected_claims(manifests), &of_shard(shard, cx))
+}
+
+fn pods_before(time: Timestamp, expected: &[String], seen: &[(ObjectKey, Observed)]) -> Vec<String> {
+    let is_older =
+        |claim: &Observed| claim.claim.as_ref().and_then(|claim| claim.created).is_some_and(|at| at < time);
+    let data = || seen.iter().filter(|(_, claim)| claim.labels.get(labels::POOL).is_some());
+    let older =
+        expected.iter().filter(|name| data().any(|(key, claim)| key.name == **name && is_older(claim)));
+    older.filter_map(|name| name.strip_prefix(&format!("{DATA}-"))).map(String::from).collect()
+}
+
 /// Names of the claims that are created for these manifests.
 fn expected_claims(manifests: &[Manifest]) -> Vec<String> {
     let mut names = Vec::new();
@@ -338,6 +353,9 @@ mod tests {
         let seen = |name: &str, created: Option<&str>| {
             let mut claim = claim(name, "10Gi", None, &[]);
             claim["metadata"]["creationTimestamp"] = json!(created);
+            if name.starts_with("data-set") {
+                claim["metadata"]["labels"] = json!({ labels::POOL: "set" });
+            }
             (ObjectKey::new("PersistentVolumeClaim", "ns", name), Observed::project(&claim))
         };
         let made: Timestamp = "2026-01-01T00:00:10Z".parse().unwrap();
@@ -354,6 +372,9 @@ mod tests {
         assert!(!are_new(seen("data-set-1", None)));
         // A claim that is left over from more instances counts too.
         assert!(are_new(seen("data-set-2", Some(since))) && !are_new(seen("data-set-2", Some(before))));
+        let claims =
+            [("data-set-0", since), ("data-set-1", before), ("data-set-2", before), ("backup", before)];
+        assert_eq!(pods_before(made, &expected, &claims.map(|(name, at)| seen(name, Some(at)))), ["set-1"]);
         // A claim that is not cached may be an old one.
         let all_but_one: Vec<_> = expected[1..].iter().map(|name| seen(name, Some(since))).collect();
         assert!(!are_all_since(made, &expected, &all_but_one));

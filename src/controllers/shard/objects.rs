@@ -9,10 +9,10 @@ use super::observe::Seen;
 use super::restore::RestoreReport;
 use super::{backup_tls, backups, drill, logins, restore, shard_map, superuser};
 use crate::apply::OwnerReference;
-use crate::build::{bucket_mark, disruption_budget};
+use crate::build::{bucket_mark, disruption_budget, first_copy};
 use crate::controllers::child::objects::apply as apply_all;
 use crate::controllers::child::wanted::Wanted;
-use crate::controllers::child::{Pass, tenant};
+use crate::controllers::child::{Pass, tenant, volumes};
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
 
@@ -34,10 +34,11 @@ pub async fn apply(
     let drill = drill::plan(shard, cx, wanted).await;
     shard_map::pass_on(shard, cx, wanted).await;
     // Fake nodes run no script.
-    if !cx.topology.is_absent()
-        && let Ok(tenant) = tenant::of(cx, shard).await
-    {
-        bucket_mark::add_script(shard, &tenant.owner_of_backups(), &mut wanted.manifests);
+    if !cx.topology.is_absent() {
+        first_copy::name_retained(shard, &volumes::retained(shard, cx, pass.built), &mut wanted.manifests);
+        if let Ok(tenant) = tenant::of(cx, shard).await {
+            bucket_mark::add_script(shard, &tenant.owner_of_backups(), &mut wanted.manifests);
+        }
     }
     if backups::foreign_prefix(shard, cx).is_some() {
         wanted.hold_new_pods(|key| cx.objects.get(key));
