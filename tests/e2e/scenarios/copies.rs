@@ -4,14 +4,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use kube::ResourceExt;
-use multigres_crds::v1alpha1::{CopyProgress, MultigresBackup};
+use multigres_crds::v1alpha1::{CopyProgress, MultiShard, MultigresBackup};
 use serde_json::json;
 use testbed::Node;
 use tokio::time::{sleep, timeout};
 
 use super::backups::{PGBACKREST, completed, full_backup, part, set_backup, throttled};
 use super::failover::primary;
-use super::repository::{alone, on_a_volume};
+use super::repository::{alone, copy_of, on_a_volume};
 use super::restore::archive;
 use super::volumes::{copy_log, lose_volume};
 use crate::bench::Bench;
@@ -94,6 +94,29 @@ async fn slow_copy(
     grows(cluster, "the first copy", lasts, progress).await?;
     cluster.kubectl(&["exec", pod, "-c", "copy-data", "--", "ln", COPY_LOG, KEPT_LOG]).await?;
     cluster.show(&["delete", "pod", pod, "--now"]).await.map(drop)
+}
+
+/// The Job that restores another database shows its progress too.
+pub async fn a_slow_restore_shows_its_progress(bench: &mut Bench) -> anyhow::Result<()> {
+    let source = alone(bench, on_a_volume("large")).await?;
+    fill(&source, 40, ROWS).await?;
+    full_backup(&source, "with-ballast").await?;
+    let mut throttle = Throttle::start(&bench.node, "restore", 3_000_000)?;
+    let watched = async {
+        throttle.applies().await?;
+        let progress = || async {
+            let shard = source.api::<MultiShard>().get("copy-orders-default-0-inf").await?;
+            Ok(shard.status.and_then(|status| status.copies.into_values().next()))
+        };
+        grows(&source, "the restore", Duration::ZERO, progress).await?;
+        drop(throttle);
+        Ok(())
+    };
+    let (copy, ()) =
+        tokio::try_join!(Cluster::serving(&bench.node, &bench.report, copy_of(&source, "")), watched)?;
+    copy.until("status.copies is empty", |seen| seen.shard_status().copies.is_empty()).await?;
+    drop((source, copy));
+    bench.discard_cluster().await
 }
 
 /// Waits until a copy has lasted long enough, and its progress has grown twice. It must not be finished by then.

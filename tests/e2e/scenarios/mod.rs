@@ -184,7 +184,9 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(recovery::every_offered_time_is_restored, "Offered times are restored after faults of the archive"),
     long!(repository::an_interrupted_first_backup_is_repeated, "The first backup of a shard is interrupted"),
     long!(repository::a_lost_repository_is_started_again, "The repository is emptied"),
+    long!(repository::a_cluster_is_created_again_without_its_repository, "Only data volumes are retained"),
     long!(repository::backups_move_to_a_bucket, "Backups move from a volume to a bucket"),
+    long!(copies::a_slow_restore_shows_its_progress, "The Job of a restore is slow"),
     long!(copies::copies_are_compared, "The speed of copies, and that of plain pgBackRest"),
     long!(new_bucket::an_unusable_bucket_is_reported, "A new database cannot use its bucket"),
     long!(

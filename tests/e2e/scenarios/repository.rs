@@ -57,18 +57,44 @@ pub async fn a_lost_repository_is_started_again(bench: &mut Bench) -> anyhow::Re
     ensure!(lost.backups().recoverable.is_empty(), "lost backups are offered: {:?}", lost.backups());
 
     lose_volume(&cluster, &standby).await?;
-    cluster.until("CopyFailed", |seen| seen.shard_reports("CopyFailed")).await?;
-    let written = cluster.exec(leader, &["find", "/backups", "-name", "*.info"]).await?;
-    ensure!(written.trim().is_empty(), "a repository was started without a request: {written}");
-
-    let plugin = Plugin::new("multigres", Path::new(OPERATOR), bench.node.kubeconfig())?;
-    let started = run(&cluster, &plugin, &["backup", "emptied/orders", "--new-repository"]);
-    timeout(PATIENCE, started).await.context("the backup into a new repository does not end")??;
+    started_only_on_request(&bench.node, &cluster, leader).await?;
     episode.end(&cluster).await?;
     cluster.copied_to(&standby).await?;
     all_rows_are_restored(&bench.node, &cluster).await?;
     drop(cluster);
     bench.discard_cluster().await
+}
+
+/// The same holds if the cluster is created again, so that no status tells that the other volumes have data.
+pub async fn a_cluster_is_created_again_without_its_repository(bench: &mut Bench) -> anyhow::Result<()> {
+    let mut manifest = on_a_volume("retained");
+    manifest.text = manifest.text.replace("whenDeleted: Delete", "whenDeleted: Retain");
+    let cluster = alone(bench, manifest).await?;
+    let seen = backed_up(&cluster).await?;
+    let (leader, standby) = seen.primary().zip(seen.standby()).context("no primary and standby")?;
+    let rows = keep_journal(&cluster).await?;
+    let claims = [format!("data-{standby}"), seen.shard().context("no shard")?.spec.names().backup()];
+    cluster.show(&["delete", "multigrescluster", "retained", "--cascade=foreground"]).await?;
+    cluster.show(&["delete", "pvc", &claims[0], &claims[1]]).await?;
+    drop(cluster);
+    let cluster = Cluster::serving(&bench.node, &bench.report, on_a_volume("retained")).await?;
+    started_only_on_request(&bench.node, &cluster, leader).await?;
+    cluster.settled().await?;
+    let kept = cluster.local_sql(&standby, "select count(*) from kept").await?;
+    ensure!(has_words(&kept, &[rows]), "{standby} has not {rows} rows: {kept}");
+    drop(cluster);
+    bench.discard_cluster().await
+}
+
+/// An instance without data fails, and the repository stays empty until the plugin starts it. `pod` has data.
+async fn started_only_on_request(node: &Node, cluster: &Cluster, pod: &str) -> anyhow::Result<()> {
+    cluster.until("CopyFailed", |seen| seen.shard_reports("CopyFailed")).await?;
+    let written = cluster.exec(pod, &["find", "/backups", "-name", "*.info"]).await?;
+    ensure!(written.trim().is_empty(), "a repository was started without a request: {written}");
+    let plugin = Plugin::new("multigres", Path::new(OPERATOR), node.kubeconfig())?;
+    let database = format!("{}/orders", cluster.manifest.cluster);
+    let started = async { run(cluster, &plugin, &["backup", &database, "--new-repository"]).await };
+    timeout(PATIENCE, started).await.context("the backup into a new repository does not end")?.map(drop)
 }
 
 /// Backups move from a volume to a bucket, whose name is wrong at first. Something can be restored all the time.
