@@ -67,7 +67,7 @@ integration: ## Run the tests against real API servers. ONLY=passwords selects t
 e2e: export TESTBED_REAL = 1
 e2e: testbed-real ## Run all tests on real nodes, also long ones. ONLY=failover,hang selects some
 	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }
-	[ -n "$(ONLY)" ] || $(CARGO_TEST) --test testbed -- --include-ignored node::
+	[ -n "$(ONLY)" ] || $(CARGO_TEST) --test testbed -- --include-ignored node:: workers::
 	$(CARGO_TEST) --test e2e -- --include-ignored $(ONLY)
 
 upgrade: export TESTBED_REAL = 1

@@ -39,12 +39,12 @@ const SCHEDULER_USER: &str = "system:kube-scheduler";
 const KUBELET_CLIENT: &str = "kube-apiserver-kubelet-client";
 
 /// A user and their groups.
-pub type User = (&'static str, &'static [&'static str]);
+pub type User<'a> = (&'a str, &'static [&'static str]);
 
 /// The group with all permissions.
 pub const ALL_RIGHTS: &[&str] = &["system:masters"];
 
-const USERS: [User; 5] = [
+const USERS: [User<'_>; 5] = [
     (ADMIN, ALL_RIGHTS),
     (FAKE_KUBELETS, ALL_RIGHTS),
     (PROVISIONER, ALL_RIGHTS),
@@ -52,9 +52,8 @@ const USERS: [User; 5] = [
     (SCHEDULER_USER, &[]),
 ];
 
-/// Writes the certificates, keys and kubeconfigs of the processes and of additional users.
-pub fn write_inputs(state: &State, server: &str, more: &[User]) -> anyhow::Result<()> {
-    let authority = Authority::new()?;
+/// Writes the certificates, keys and kubeconfigs of the processes.
+pub fn write_inputs(state: &State, authority: &Authority, cluster: &Cluster) -> anyhow::Result<()> {
     let ca = authority.identity();
     let serving = authority.server()?;
     let kubelet_client = authority.client(KUBELET_CLIENT, ALL_RIGHTS)?;
@@ -73,8 +72,7 @@ pub fn write_inputs(state: &State, server: &str, more: &[User]) -> anyhow::Resul
     }
     write_audit_policy(state)?;
 
-    let cluster = Cluster { server: server.to_owned(), authority: ca.certificate };
-    for (user, groups) in USERS.iter().chain(more) {
+    for (user, groups) in USERS {
         cluster.write_with_certificate(&state.kubeconfig(user), &authority.client(user, groups)?)?;
     }
     Ok(())

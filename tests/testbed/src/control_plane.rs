@@ -1,12 +1,9 @@
 //! Starts a control plane, and connects to it.
 
-use std::future::Future;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::time::Duration;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, bail};
 use futures::future::try_join_all;
 use k8s_openapi::api::authentication::v1::{TokenRequest, TokenRequestSpec};
 use k8s_openapi::api::core::v1::{Namespace, ServiceAccount};
@@ -26,14 +23,12 @@ use crate::components::{self, ADMIN, PROVISIONER, User};
 use crate::fake_nodes::{self, PodReadiness};
 use crate::kubeconfig::{Cluster, client_config};
 use crate::kubectl::Kubectl;
-use crate::namespaces::{self, Namespaces};
+use crate::machine::{Machine, PROBE_INTERVAL};
+use crate::pki::Authority;
 use crate::process::{ProcessEnded, ProcessGroup};
 use crate::state::State;
 use crate::volumes::{self, Storage};
 
-/// Timeout of a start. It is longer than any start on a busy machine.
-const READY_TIMEOUT: Duration = Duration::from_mins(2);
-const PROBE_INTERVAL: Duration = Duration::from_millis(50);
 /// Number of attempts to start the API server. Another program may take its port in the meantime.
 const START_ATTEMPTS: usize = 5;
 const TOKEN_LIFETIME_SECONDS: i64 = 24 * 60 * 60;
@@ -75,12 +70,10 @@ impl Default for Options {
 
 /// A running control plane. When it is dropped, its processes end and its temporary directory is removed.
 pub struct ControlPlane {
-    // Fields are dropped in this order: the provisioner before the API server that it calls, the namespaces before
-    // the process that waits for their end, and the directory only after all processes that write to it.
+    // Fields are dropped in this order: the provisioner before the API server that it calls.
     provisioner: Option<Background>,
-    namespaces: Option<Namespaces>,
-    processes: ProcessGroup,
-    state: State,
+    pub(crate) machine: Machine,
+    authority: Authority,
     cluster: Cluster,
     kubeconfig: PathBuf,
     config: kube::Config,
@@ -112,7 +105,7 @@ impl ControlPlane {
         }
         let processes = ProcessGroup::new(state.to_remove())?;
         let address = SocketAddr::new(options.loopback(), free_port(options.loopback())?);
-        let mut starting = Self::prepare(state, processes, address, &[]).await?;
+        let mut starting = Self::prepare(Machine::new(state, processes), address).await?;
         starting.start_apiserver(address.ip(), address.port()).await?;
         starting.define(&options.crds).await?;
         if options.controllers {
@@ -125,96 +118,61 @@ impl ControlPlane {
     }
 
     /// Prepares everything except for the processes, with the API server at a loopback address.
-    pub(crate) async fn prepare(
-        state: State,
-        processes: ProcessGroup,
-        address: SocketAddr,
-        users: &[User],
-    ) -> anyhow::Result<Self> {
-        let server = format!("https://{address}");
-        components::write_inputs(&state, &server, users)?;
-        let authority = std::fs::read_to_string(state.pki("ca.crt"))?;
-        let kubeconfig = state.kubeconfig(ADMIN);
+    pub(crate) async fn prepare(machine: Machine, address: SocketAddr) -> anyhow::Result<Self> {
+        let authority = Authority::new()?;
+        let cluster =
+            Cluster { server: format!("https://{address}"), authority: authority.identity().certificate };
+        components::write_inputs(machine.state(), &authority, &cluster)?;
+        let kubeconfig = machine.state().kubeconfig(ADMIN);
         let config = client_config(&kubeconfig).await?;
-        let cluster = Cluster { server, authority };
-        Ok(Self { provisioner: None, namespaces: None, processes, state, cluster, kubeconfig, config })
+        Ok(Self { provisioner: None, machine, authority, cluster, kubeconfig, config })
     }
 
-    /// Runs all further processes in new namespaces.
-    pub(crate) async fn isolate(&mut self, address: Ipv4Addr) -> anyhow::Result<()> {
-        let (name, command) = namespaces::create(&self.state, address);
-        self.spawn(name, command)?;
-        let pid_file = namespaces::pid_file(self.dir());
-        self.wait_for(name, until(|| pid_file.exists())).await?;
-        self.namespaces = Some(Namespaces::open(&pid_file)?);
-        Ok(())
+    /// Writes the kubeconfig of a user on a machine that reaches the API server at `server`.
+    pub(crate) fn write_kubeconfig(
+        &self,
+        state: &State,
+        server: &str,
+        (user, groups): User<'_>,
+    ) -> anyhow::Result<()> {
+        let cluster = Cluster { server: server.to_owned(), ..self.cluster.clone() };
+        Ok(cluster.write_with_certificate(&state.kubeconfig(user), &self.authority.client(user, groups)?)?)
     }
 
     pub(crate) async fn start_apiserver(&mut self, address: IpAddr, port: u16) -> anyhow::Result<()> {
-        self.spawn(ETCD.name(), components::etcd(&self.state)?)?;
-        self.spawn(KUBE_APISERVER.name(), components::apiserver(&self.state, address, port)?)?;
-        self.wait_for(KUBE_APISERVER.name(), is_ready(self.client())).await
+        self.machine.spawn(ETCD.name(), components::etcd(self.machine.state())?)?;
+        self.machine
+            .spawn(KUBE_APISERVER.name(), components::apiserver(self.machine.state(), address, port)?)?;
+        self.machine.wait_for(KUBE_APISERVER.name(), is_ready(self.client())).await
     }
 
     pub(crate) async fn define(&mut self, crds: &[CustomResourceDefinition]) -> anyhow::Result<()> {
-        self.wait_for(KUBE_APISERVER.name(), define(self.client(), crds)).await
+        self.machine.wait_for(KUBE_APISERVER.name(), define(self.client(), crds)).await
     }
 
     pub(crate) async fn start_controllers(&mut self, storage: Storage) -> anyhow::Result<()> {
         let pods_run = !matches!(storage, Storage::Nowhere);
-        self.spawn(KUBE_CONTROLLER_MANAGER.name(), components::controller_manager(&self.state, pods_run)?)?;
-        volumes::create_storage_classes(self.client()).await?;
-        let provisioner = client_config(&self.state.kubeconfig(PROVISIONER)).await?;
+        self.machine.spawn(
+            KUBE_CONTROLLER_MANAGER.name(),
+            components::controller_manager(self.machine.state(), pods_run)?,
+        )?;
+        volumes::create_storage_classes(self.client(), &storage).await?;
+        let provisioner = client_config(&self.machine.state().kubeconfig(PROVISIONER)).await?;
         self.provisioner = Some(volumes::provision(provisioner, storage)?);
-        self.wait_for(KUBE_CONTROLLER_MANAGER.name(), default_account_exists(self.client())).await
+        self.machine.wait_for(KUBE_CONTROLLER_MANAGER.name(), default_account_exists(self.client())).await
     }
 
     pub(crate) fn start_scheduler(&mut self) -> anyhow::Result<()> {
-        self.spawn(KUBE_SCHEDULER.name(), components::scheduler(&self.state)?)
+        self.machine.spawn(KUBE_SCHEDULER.name(), components::scheduler(self.machine.state())?)
     }
 
     async fn start_fake_nodes(&mut self, options: &Options) -> anyhow::Result<()> {
         self.start_scheduler()?;
-        self.spawn(
+        self.machine.spawn(
             KWOK.name(),
-            fake_nodes::kubelets(&self.state, options.loopback(), options.pod_readiness)?,
+            fake_nodes::kubelets(self.machine.state(), options.loopback(), options.pod_readiness)?,
         )?;
-        self.wait_for(KWOK.name(), fake_nodes::create(self.client(), options.fake_nodes)).await
-    }
-
-    pub(crate) fn spawn(&mut self, name: &'static str, command: Command) -> anyhow::Result<()> {
-        let command = match &self.namespaces {
-            Some(namespaces) => namespaces.enter(&command),
-            None => command,
-        };
-        self.processes.spawn(name, command, self.state.log(name))
-    }
-
-    /// True if a process with this name was started.
-    pub(crate) fn runs(&self, name: &str) -> bool {
-        self.processes.has(name)
-    }
-
-    /// Kills a process, and starts it again with another command.
-    pub(crate) fn restart(&mut self, name: &'static str, command: Command) -> anyhow::Result<()> {
-        self.processes.kill(name)?;
-        self.spawn(name, command)
-    }
-
-    /// Waits for a condition. Fails if a process of the control plane ends.
-    pub(crate) async fn wait_for(
-        &mut self,
-        name: &str,
-        outcome: impl Future<Output = anyhow::Result<()>>,
-    ) -> anyhow::Result<()> {
-        tokio::select! {
-            result = outcome => result,
-            error = self.processes.first_end() => Err(error),
-            () = tokio::time::sleep(READY_TIMEOUT) => Err(anyhow!(
-                "{name} was not ready after {READY_TIMEOUT:?}; the end of its log:\n{}",
-                self.processes.last_lines(name)
-            )),
-        }
+        self.machine.wait_for(KWOK.name(), fake_nodes::create(self.client(), options.fake_nodes)).await
     }
 
     /// A new client with all permissions. It must only be used in the runtime in which it was created.
@@ -234,7 +192,7 @@ impl ControlPlane {
 
     /// The directory with the control plane's state and logs.
     pub fn dir(&self) -> &Path {
-        self.state.path()
+        self.machine.state().path()
     }
 
     /// The URL of the API server.
@@ -254,20 +212,12 @@ impl ControlPlane {
 
     /// The audit log of the API server.
     pub fn audit_log(&self) -> AuditLog {
-        AuditLog::new(self.state.log(AUDIT_LOG))
-    }
-
-    pub(crate) fn state(&self) -> &State {
-        &self.state
-    }
-
-    pub(crate) fn namespaces(&self) -> anyhow::Result<&Namespaces> {
-        self.namespaces.as_ref().context("the control plane shares the namespaces of this process")
+        AuditLog::new(self.machine.state().log(AUDIT_LOG))
     }
 
     /// The process ids of the control plane's processes.
     pub fn pids(&self) -> Vec<u32> {
-        self.processes.pids()
+        self.machine.processes().pids()
     }
 
     /// A kubeconfig of a service account, valid for a day. Creates the account and its namespace if necessary.
@@ -283,7 +233,7 @@ impl ControlPlane {
         };
         let issued = accounts.create_token_request(name, &PostParams::default(), &request).await?;
         let token = issued.status.context("the API server issued no token")?.token;
-        let path = self.state.kubeconfig(&format!("{namespace}.{name}"));
+        let path = self.machine.state().kubeconfig(&format!("{namespace}.{name}"));
         self.cluster.write_with_token(&path, &token)?;
         Ok(path)
     }
@@ -314,14 +264,6 @@ fn free_port(address: IpAddr) -> anyhow::Result<u16> {
 
 fn port_was_taken(error: &anyhow::Error) -> bool {
     error.downcast_ref::<ProcessEnded>().is_some_and(ProcessEnded::port_was_taken)
-}
-
-/// Waits until a condition holds, by polling.
-pub async fn until(holds: impl Fn() -> bool) -> anyhow::Result<()> {
-    while !holds() {
-        tokio::time::sleep(PROBE_INTERVAL).await;
-    }
-    Ok(())
 }
 
 /// Waits until the API server is ready. Before that, it refuses connections or reports failed checks.

@@ -62,6 +62,19 @@ impl Namespaces {
         enter(self.init, command)
     }
 
+    /// The command that runs `command` in the network namespace only, where it sees the outer processes.
+    pub fn enter_network(&self, command: &Command) -> Command {
+        let mut entered = Command::new("nsenter");
+        entered.arg(format!("--target={}", self.pid())).args(["--net", "--"]);
+        entered.arg(command.get_program()).args(command.get_args()).env("PATH", PATH);
+        entered
+    }
+
+    /// The id of the first process in the outer process namespace.
+    pub fn pid(&self) -> i32 {
+        self.init.as_raw_pid()
+    }
+
     /// The outer path of a file in the namespaces.
     pub fn path(&self, inside: &str) -> PathBuf {
         proc(self.init).join("root").join(inside.trim_start_matches('/'))

@@ -7,8 +7,8 @@ use rcgen::{
 };
 use time::{Duration, OffsetDateTime};
 
-/// The names and addresses of the API server, including the first address of the Service network.
-const SERVER_NAMES: [&str; 8] = [
+/// The names and addresses of the API server, including that of its node and the first one of the Service network.
+const SERVER_NAMES: [&str; 9] = [
     "localhost",
     "kubernetes",
     "kubernetes.default",
@@ -16,6 +16,7 @@ const SERVER_NAMES: [&str; 8] = [
     "kubernetes.default.svc.cluster.local",
     "127.0.0.1",
     "::1",
+    "10.88.0.10",
     "10.96.0.1",
 ];
 

@@ -119,6 +119,19 @@ impl ProcessGroup {
         Ok(())
     }
 
+    /// Kills all members, and removes them from the group.
+    pub(crate) fn kill_all(&mut self) -> anyhow::Result<()> {
+        while let Some(member) = self.members.last() {
+            self.kill(member.name)?;
+        }
+        Ok(())
+    }
+
+    /// Lets stopped members continue.
+    pub(crate) fn resume(&self) -> io::Result<()> {
+        Ok(kill_process_group(self.id(), Signal::CONT)?)
+    }
+
     /// Waits until a member ends unexpectedly.
     pub async fn first_end(&mut self) -> anyhow::Error {
         loop {

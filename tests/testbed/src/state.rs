@@ -44,6 +44,11 @@ impl State {
         Ok(Self { path, temporary })
     }
 
+    /// The state of another machine in a subdirectory, which is removed with this one.
+    pub fn within(&self, name: &str) -> io::Result<Self> {
+        Self::prepare(self.path.join(name), None)
+    }
+
     /// The state in a chosen directory.
     pub fn root(path: &Path) -> PathBuf {
         path.join(ROOT)

@@ -34,6 +34,8 @@ pub const STORAGE_CLASS: &str = "standard";
 pub const LIMITED_STORAGE_CLASS: &str = "limited";
 
 const STORAGE: &str = "storage";
+/// Annotation of a claim with the node that the scheduler has chosen for its first pod.
+const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 
 /// Location of the contents of volumes.
 #[derive(Debug, Clone)]
@@ -49,6 +51,8 @@ pub enum Storage {
         /// The file with the id of the node's first process. Volumes are mounted in its namespace.
         pid_file: PathBuf,
     },
+    /// A directory that all workers see. A volume is bound to the node of its first pod, unless it is ReadWriteMany.
+    Workers(PathBuf),
 }
 
 /// Provisions volumes for existing and new claims until the returned value is dropped.
@@ -59,9 +63,15 @@ pub fn provision(config: kube::Config, storage: Storage) -> anyhow::Result<Backg
     })
 }
 
-/// Creates the storage classes. They name no provisioner, so that the controllers ignore their claims.
-pub async fn create_storage_classes(client: Client) -> anyhow::Result<()> {
-    for (name, is_default) in [(STORAGE_CLASS, true), (LIMITED_STORAGE_CLASS, false)] {
+/// Creates the storage classes. Workers have no limited volumes, which would be lost with their namespaces.
+pub async fn create_storage_classes(client: Client, storage: &Storage) -> anyhow::Result<()> {
+    // The controllers ignore claims without a provisioner, and the scheduler selects no node for them.
+    let (names, provisioner, binding) = match storage {
+        Storage::Workers(_) => (&[STORAGE_CLASS][..], "multigres.com/testbed", "WaitForFirstConsumer"),
+        _ => (&[STORAGE_CLASS, LIMITED_STORAGE_CLASS][..], "kubernetes.io/no-provisioner", "Immediate"),
+    };
+    for &name in names {
+        let is_default = name == STORAGE_CLASS;
         let is_default = ("storageclass.kubernetes.io/is-default-class".into(), is_default.to_string());
         let class = StorageClass {
             metadata: ObjectMeta {
@@ -69,8 +79,8 @@ pub async fn create_storage_classes(client: Client) -> anyhow::Result<()> {
                 annotations: Some([is_default].into()),
                 ..Default::default()
             },
-            provisioner: "kubernetes.io/no-provisioner".into(),
-            volume_binding_mode: Some("Immediate".into()),
+            provisioner: provisioner.into(),
+            volume_binding_mode: Some(binding.into()),
             reclaim_policy: Some("Retain".into()),
             allow_volume_expansion: Some(true),
             ..Default::default()
@@ -148,6 +158,7 @@ async fn create(
 ) -> anyhow::Result<()> {
     let uid = claim.uid().context("the claim has no uid")?;
     let name = format!("pvc-{uid}");
+    let Some(source) = storage.source(&name, claim) else { return Ok(()) };
     let volume = PersistentVolume {
         spec: Some(PersistentVolumeSpec {
             access_modes: claim.spec.as_ref().and_then(|spec| spec.access_modes.clone()),
@@ -162,7 +173,7 @@ async fn create(
             }),
             persistent_volume_reclaim_policy: Some("Retain".into()),
             storage_class_name: Some(class.into()),
-            ..storage.source(&name)
+            ..source
         }),
         metadata: ObjectMeta { name: Some(name.clone()), ..Default::default() },
         ..Default::default()
@@ -214,34 +225,42 @@ async fn remove_if_released(
 }
 
 impl Storage {
-    /// Location of a volume's data in the API.
+    /// Location of a volume's data in the API. None while its claim waits for a node.
     ///
     /// On a real node, it is a `local` volume. In contrast to a `hostPath`, the kubelet gives it to the pod's
     /// group.
-    fn source(&self, volume: &str) -> PersistentVolumeSpec {
+    fn source(&self, volume: &str, claim: &PersistentVolumeClaim) -> Option<PersistentVolumeSpec> {
+        let (directory, node) = match self {
+            Self::Nowhere => {
+                let path = format!("/nonexistent/{volume}");
+                let host_path = Some(HostPathVolumeSource { path, type_: Some("DirectoryOrCreate".into()) });
+                return Some(PersistentVolumeSpec { host_path, ..Default::default() });
+            }
+            Self::Local { directory, node, .. } => (directory, Some(*node)),
+            Self::Workers(directory) => {
+                let selected = claim.annotations().get(SELECTED_NODE)?;
+                let modes = claim.spec.as_ref()?.access_modes.as_ref()?;
+                (directory, (!modes.iter().any(|mode| mode == "ReadWriteMany")).then_some(selected.as_str()))
+            }
+        };
+        let path = directory.join(volume).display().to_string();
+        Some(PersistentVolumeSpec {
+            local: Some(LocalVolumeSource { path, ..Default::default() }),
+            node_affinity: Some(reachable_from(node)),
+            ..Default::default()
+        })
+    }
+
+    fn directory(&self, volume: &str) -> Option<PathBuf> {
         match self {
-            Self::Nowhere => PersistentVolumeSpec {
-                host_path: Some(HostPathVolumeSource {
-                    path: format!("/nonexistent/{volume}"),
-                    type_: Some("DirectoryOrCreate".into()),
-                }),
-                ..Default::default()
-            },
-            Self::Local { directory, node, .. } => PersistentVolumeSpec {
-                local: Some(LocalVolumeSource {
-                    path: directory.join(volume).display().to_string(),
-                    ..Default::default()
-                }),
-                node_affinity: Some(only_on(node)),
-                ..Default::default()
-            },
+            Self::Nowhere => None,
+            Self::Local { directory, .. } | Self::Workers(directory) => Some(directory.join(volume)),
         }
     }
 
     /// Creates the directory of a volume. Returns true if it did not exist.
     fn create(&self, volume: &str) -> io::Result<bool> {
-        let Self::Local { directory, .. } = self else { return Ok(false) };
-        let directory = directory.join(volume);
+        let Some(directory) = self.directory(volume) else { return Ok(false) };
         let absent = !directory.exists();
         fs::create_dir_all(directory)?;
         Ok(absent)
@@ -268,18 +287,16 @@ impl Storage {
     }
 
     fn remove(&self, volume: &str) -> io::Result<()> {
-        match self {
-            Self::Nowhere => Ok(()),
-            Self::Local { directory, .. } => absent_is_fine(fs::remove_dir_all(directory.join(volume))),
-        }
+        self.directory(volume).map_or(Ok(()), |directory| absent_is_fine(fs::remove_dir_all(directory)))
     }
 }
 
-fn only_on(node: &str) -> VolumeNodeAffinity {
+/// The affinity of a volume to one node, or to all.
+fn reachable_from(node: Option<&str>) -> VolumeNodeAffinity {
     let requirement = NodeSelectorRequirement {
         key: "kubernetes.io/hostname".into(),
-        operator: "In".into(),
-        values: Some(vec![node.to_owned()]),
+        operator: if node.is_some() { "In" } else { "Exists" }.into(),
+        values: node.map(|node| vec![node.to_owned()]),
     };
     let term = NodeSelectorTerm { match_expressions: Some(vec![requirement]), ..Default::default() };
     VolumeNodeAffinity { required: Some(NodeSelector { node_selector_terms: vec![term] }) }

@@ -1,7 +1,9 @@
 //! Archives of images in the OCI image layout.
 
 use std::collections::BTreeSet;
-use std::io::{Read, Seek, Write};
+use std::fs::File;
+use std::io::{Read, Write};
+use std::os::fd::AsRawFd;
 
 use anyhow::bail;
 use serde_json::{Value, json};
@@ -67,9 +69,8 @@ impl<W: Write> Archive<W> {
     fn add_image(&mut self, image: &BuiltImage) -> anyhow::Result<Value> {
         for layer in &image.layers {
             if self.blobs.insert(layer.digest.clone()) {
-                // The layer may have been written to another archive before.
-                let mut tar = &layer.tar;
-                tar.rewind()?;
+                // Several archives may be written at once, so each needs its own position in the file.
+                let tar = File::open(format!("/proc/self/fd/{}", layer.tar.as_raw_fd()))?;
                 self.add_from(&blob(&layer.digest), layer.size, tar)?;
             }
         }

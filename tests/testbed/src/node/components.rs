@@ -7,24 +7,35 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{ADDRESS, NAME, REGISTRY};
+use super::host::Host;
+use super::{ADDRESS, REGISTRY};
 use crate::binaries::{COREDNS, KUBE_PROXY, KUBECTL, KUBELET};
-use crate::components::{ADMIN, ALL_RIGHTS, User, command};
+use crate::components::{ALL_RIGHTS, User, command};
+use crate::control_plane::ControlPlane;
 use crate::images::PAUSE;
 use crate::state::State;
 
+/// The addresses of the pods of all nodes.
 const POD_NETWORK: &str = "10.89.0.0/16";
 const CLUSTER_DOMAIN: &str = "cluster.local";
 /// The usual path of containerd's socket.
 pub const CONTAINERD_SOCKET: &str = "/run/containerd/containerd.sock";
 
-const KUBELET_USER: &str = "system:node:node";
 const KUBE_PROXY_USER: &str = "system:kube-proxy";
 const COREDNS_USER: &str = "coredns";
 
-/// The users of programs that need the API server.
-pub const USERS: [User; 3] =
-    [(KUBELET_USER, &["system:nodes"]), (KUBE_PROXY_USER, &[]), (COREDNS_USER, ALL_RIGHTS)];
+/// Writes the kubeconfigs of a node's programs, which reach the API server at `server`.
+pub fn write_kubeconfigs(
+    control_plane: &ControlPlane,
+    state: &State,
+    host: &Host,
+    server: &str,
+) -> anyhow::Result<()> {
+    let kubelet = host.user();
+    let users: [User<'_>; 3] =
+        [(&kubelet, &["system:nodes"]), (KUBE_PROXY_USER, &[]), (COREDNS_USER, ALL_RIGHTS)];
+    users.into_iter().try_for_each(|user| control_plane.write_kubeconfig(state, server, user))
+}
 
 /// Configures the name resolution of programs on the node like that of pods in the default namespace.
 pub fn write_resolver(state: &State) -> io::Result<()> {
@@ -37,7 +48,7 @@ pub fn write_resolver(state: &State) -> io::Result<()> {
 }
 
 /// The container runtime. It connects every pod to the node with a pair of interfaces.
-pub fn containerd(state: &State) -> anyhow::Result<Command> {
+pub fn containerd(state: &State, host: &Host) -> anyhow::Result<Command> {
     let network = json!({
         "cniVersion": "0.4.0",
         "name": "pods",
@@ -46,7 +57,7 @@ pub fn containerd(state: &State) -> anyhow::Result<Command> {
             "ipam": {
                 "type": "host-local",
                 "dataDir": "/run/cni",
-                "ranges": [[{ "subnet": POD_NETWORK }]],
+                "ranges": [[{ "subnet": host.pods() }]],
                 "routes": [{ "dst": "0.0.0.0/0" }],
             },
         }],
@@ -111,15 +122,16 @@ pub fn import() -> Command {
     command
 }
 
-/// The kubelet. Its pods are in the control group `cgroup`.
-pub fn kubelet(state: &State, cgroup: &str, labels: &[(String, String)]) -> anyhow::Result<Command> {
+/// The kubelet.
+pub fn kubelet(state: &State, host: &Host) -> anyhow::Result<Command> {
+    let Host { name, cgroup, labels, .. } = host;
     write(
         state,
         "kubelet.json",
         &json!({
             "apiVersion": "kubelet.config.k8s.io/v1beta1",
             "kind": "KubeletConfiguration",
-            "address": ADDRESS,
+            "address": host.address(),
             "authentication": { "x509": { "clientCAFile": state.pki("ca.crt") } },
             "cgroupDriver": "cgroupfs",
             "cgroupRoot": format!("/{cgroup}"),
@@ -141,9 +153,9 @@ pub fn kubelet(state: &State, cgroup: &str, labels: &[(String, String)]) -> anyh
     let mut command = command(&KUBELET, state)?;
     command.args([
         "--config=config/kubelet.json",
-        &format!("--kubeconfig=kubeconfigs/{KUBELET_USER}"),
-        &format!("--hostname-override={NAME}"),
-        &format!("--node-ip={ADDRESS}"),
+        &format!("--kubeconfig=kubeconfigs/{}", host.user()),
+        &format!("--hostname-override={name}"),
+        &format!("--node-ip={}", host.address()),
         &format!("--node-labels={}", labels.join(",")),
         // Absolute, because containers mount paths below it.
         &format!("--root-dir={}", state.path().join("kubelet").display()),
@@ -154,7 +166,7 @@ pub fn kubelet(state: &State, cgroup: &str, labels: &[(String, String)]) -> anyh
 
 /// Routes connections to Services to their pods. It does not set limits of connection tracking, which only the
 /// outer network namespace may change.
-pub fn kube_proxy(state: &State) -> anyhow::Result<Command> {
+pub fn kube_proxy(state: &State, host: &Host) -> anyhow::Result<Command> {
     write(
         state,
         "kube-proxy.json",
@@ -169,10 +181,10 @@ pub fn kube_proxy(state: &State) -> anyhow::Result<Command> {
                 "tcpCloseWaitTimeout": "0s",
                 "tcpEstablishedTimeout": "0s",
             },
-            "hostnameOverride": NAME,
+            "hostnameOverride": host.name,
             "mode": "nftables",
             "nftables": { "minSyncPeriod": "100ms" },
-            "nodePortAddresses": [format!("{ADDRESS}/32")],
+            "nodePortAddresses": [format!("{}/32", host.address())],
             "oomScoreAdj": 0,
         }),
     )?;
@@ -240,7 +252,7 @@ fn domain_block(domain: &str, namespace: &str, kubeconfig: &Path) -> String {
 pub fn probe(state: &State) -> anyhow::Result<Command> {
     let mut command = command(&KUBECTL, state)?;
     command.args([
-        &format!("--kubeconfig=kubeconfigs/{ADMIN}"),
+        &format!("--kubeconfig=kubeconfigs/{KUBE_PROXY_USER}"),
         &format!("--server=https://kubernetes.default.svc.{CLUSTER_DOMAIN}"),
         "--request-timeout=1s",
         "get",

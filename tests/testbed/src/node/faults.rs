@@ -5,8 +5,9 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use super::{NAME, Node, components};
+use super::{NAME, Node, NodeFault, components};
 use crate::binaries::KUBELET;
+use crate::machine::PROBE_INTERVAL;
 
 /// Prints the id, parent and name of all processes of a container. Some may end in the meantime.
 const PROCESSES: &str = r#"
@@ -86,22 +87,34 @@ impl Node {
 
     /// Kills and restarts the kubelet, and waits until it responds.
     pub async fn restart_kubelet(&mut self) -> anyhow::Result<()> {
-        let kubelet = components::kubelet(self.control_plane.state(), &self.cgroup, &self.labels)?;
-        self.control_plane.restart(KUBELET.name(), kubelet)?;
+        let kubelet = components::kubelet(self.control_plane.machine.state(), &self.host)?;
+        self.control_plane.machine.restart(KUBELET.name(), kubelet)?;
         let kubectl = self.kubectl();
         let health = format!("/api/v1/nodes/{NAME}/proxy/healthz");
         let answers = async {
             while !kubectl.run(["get", "--raw", &health]).await?.status.success() {
-                tokio::time::sleep(super::PROBE_INTERVAL).await;
+                tokio::time::sleep(PROBE_INTERVAL).await;
             }
             Ok(())
         };
-        self.control_plane.wait_for(KUBELET.name(), answers).await
+        self.control_plane.machine.wait_for(KUBELET.name(), answers).await
+    }
+
+    /// Lets the worker with this index fail until [`Self::bring_back`].
+    pub async fn fail(&mut self, worker: usize, fault: NodeFault) -> anyhow::Result<()> {
+        let worker = self.workers.get_mut(worker).context("no such worker")?;
+        worker.fail(&self.control_plane.machine, fault).await
+    }
+
+    /// Ends the fault of a worker. A killed one starts again, with its volumes and images.
+    pub async fn bring_back(&mut self, worker: usize) -> anyhow::Result<()> {
+        let worker = self.workers.get_mut(worker).context("no such worker")?;
+        worker.recover(&self.control_plane.machine).await
     }
 }
 
 /// The id of a container, from the status of its pod.
-fn id(container: &str) -> anyhow::Result<&str> {
+pub(super) fn id(container: &str) -> anyhow::Result<&str> {
     container.strip_prefix("containerd://").context("not a container of containerd")
 }
 

@@ -2,33 +2,39 @@
 
 mod components;
 mod faults;
+mod host;
+mod network;
 mod network_policies;
+mod worker;
 
 pub use faults::Process;
+pub use network::{Direction, Peers};
+pub use worker::{NodeFault, Worker};
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::Command;
+use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
-use k8s_openapi::api::core::v1::{Node as ApiNode, Service};
+use anyhow::{Context, bail, ensure};
+use futures::future::try_join_all;
+use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::Api;
 use kube::runtime::wait::await_condition;
 use tokio::time::timeout;
 
-use components::CONTAINERD_SOCKET;
+use host::{CONTAINERD, Host, MOST_WORKERS};
 
 use crate::audit::AUDIT_LOG;
-use crate::binaries::{self, CONTROL_PLANE, COREDNS, KUBE_PROXY, KUBELET, Tool};
+use crate::binaries::{self, CONTROL_PLANE, COREDNS, Tool};
 use crate::cache;
 use crate::cgroups::Cgroups;
-use crate::command::succeeded;
-use crate::control_plane::{ControlPlane, until};
-use crate::fake_nodes::is_schedulable;
+use crate::control_plane::ControlPlane;
 use crate::images::{BuiltImages, Image};
 use crate::kubectl::Kubectl;
+use crate::machine::Machine;
 use crate::namespaces;
 use crate::packages;
 use crate::process::ProcessGroup;
@@ -39,13 +45,13 @@ use crate::volumes::Storage;
 
 /// The node's name.
 const NAME: &str = "node";
-/// The node's address. All nodes have the same one, because their networks are isolated.
-const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 88, 0, 10);
+/// The node's address.
+const ADDRESS: Ipv4Addr = host::address(0);
 /// Address of the registry that the container runtime uses instead of Docker Hub.
 const REGISTRY: SocketAddr = SocketAddr::new(IpAddr::V4(ADDRESS), 5000);
 
-const CONTAINERD: &str = "containerd";
-const PROBE_INTERVAL: Duration = Duration::from_millis(50);
+/// Keeps pods away from the node if there are workers.
+const TAINT: &str = "node-role.kubernetes.io/control-plane:NoSchedule";
 /// Longest wait for a Service, which a busy API server creates late.
 const SERVICE_LIMIT: Duration = Duration::from_mins(2);
 
@@ -58,6 +64,8 @@ pub struct NodeOptions {
     pub crds: Vec<CustomResourceDefinition>,
     /// Additional labels of the node.
     pub labels: Vec<(String, String)>,
+    /// The zones of workers, one for each. With workers, only pods that ask for it run on the node itself.
+    pub workers: Vec<String>,
     /// External domains that stand for the Services of a namespace, each with that namespace.
     pub domains: Vec<(String, String)>,
     /// Directory for all files. The default is a temporary one that is removed when the node is dropped.
@@ -68,11 +76,11 @@ pub struct NodeOptions {
 
 impl Default for NodeOptions {
     fn default() -> Self {
-        let labels = [("topology.kubernetes.io/region", "region1"), ("topology.kubernetes.io/zone", "zone1")];
         Self {
             images: Image::cluster(),
             crds: Vec::new(),
-            labels: labels.map(|(key, value)| (key.to_owned(), value.to_owned())).to_vec(),
+            labels: in_zone("zone1"),
+            workers: Vec::new(),
             domains: Vec::new(),
             dir: None,
             audit_log: None,
@@ -80,16 +88,20 @@ impl Default for NodeOptions {
     }
 }
 
-/// A running node with its own control plane. When it is dropped, everything on it ends.
+fn in_zone(zone: &str) -> Vec<(String, String)> {
+    let labels = [("topology.kubernetes.io/region", "region1"), ("topology.kubernetes.io/zone", zone)];
+    labels.map(|(key, value)| (key.to_owned(), value.to_owned())).to_vec()
+}
+
+/// A running node with its own control plane, and possibly workers. When it is dropped, everything on it ends.
 pub struct Node {
     // Fields are dropped in this order.
+    workers: Vec<Worker>,
     tunnel: Tunnel,
     registry: Registry,
     control_plane: ControlPlane,
     _cgroups: Cgroups,
-    cgroup: String,
-    labels: Vec<(String, String)>,
-    domains: Vec<(String, String)>,
+    host: Host,
 }
 
 /// True if tests on real nodes are requested and possible. Otherwise, prints the reason, which the test runner does
@@ -140,8 +152,9 @@ impl Node {
     ///
     /// The first start on a machine installs Debian packages and builds programs and images, which takes minutes.
     pub async fn start(options: NodeOptions) -> anyhow::Result<Self> {
+        ensure!(options.workers.len() <= MOST_WORKERS.into(), "at most {MOST_WORKERS} workers are possible");
         let images = options.images.clone();
-        let images = tokio::task::spawn_blocking(move || prepare_images(&images)).await??;
+        let images = Arc::new(tokio::task::spawn_blocking(move || prepare_images(&images)).await??);
 
         let state = State::new(options.dir.as_deref())?;
         if let Some(path) = &options.audit_log {
@@ -154,69 +167,93 @@ impl Node {
         let listener = tunnel::listen()?;
         let address = listener.local_addr()?;
         components::write_resolver(&state)?;
-        let mut control_plane = ControlPlane::prepare(state, processes, address, &components::USERS).await?;
-        control_plane.isolate(ADDRESS).await?;
-        let tunnel = Tunnel::into(control_plane.namespaces()?.network()?)?;
+        let mut machine = Machine::new(state, processes);
+        machine.isolate(ADDRESS).await?;
+        let tunnel = Tunnel::into(machine.namespaces()?.network()?)?;
         tunnel.forward(listener, address)?;
-        let registry = Registry::start(control_plane.namespaces()?.network()?, REGISTRY)?;
+        let registry = Registry::start(machine.namespaces()?.network()?, REGISTRY)?;
         registry.add(&images)?;
+        let control_plane = ControlPlane::prepare(machine, address).await?;
+        let host = Host { name: NAME.to_owned(), number: 0, cgroup, labels: options.labels.clone() };
+        let state = control_plane.machine.state();
+        components::write_kubeconfigs(&control_plane, state, &host, control_plane.server_url())?;
 
-        let mut starting = Self {
-            tunnel,
-            registry,
-            control_plane,
-            _cgroups: cgroups,
-            cgroup,
-            labels: options.labels,
-            domains: options.domains,
-        };
-        Box::pin(starting.start_everything(&options.crds, images, address.port())).await?;
+        let mut starting =
+            Self { workers: Vec::new(), tunnel, registry, control_plane, _cgroups: cgroups, host };
+        Box::pin(starting.start_everything(&options, &images, address.port())).await?;
+        if !options.workers.is_empty() {
+            Box::pin(starting.start_workers(&options.workers, &images, address.port())).await?;
+        }
         Ok(starting)
     }
 
     /// Starts all programs while the images are loaded, which takes the longest.
     async fn start_everything(
         &mut self,
-        crds: &[CustomResourceDefinition],
-        images: BuiltImages,
+        options: &NodeOptions,
+        images: &Arc<BuiltImages>,
         port: u16,
     ) -> anyhow::Result<()> {
-        let control_plane = &mut self.control_plane;
-        control_plane.spawn(CONTAINERD, components::containerd(control_plane.state())?)?;
-        let socket = control_plane.namespaces()?.path(CONTAINERD_SOCKET);
-        control_plane.wait_for(CONTAINERD, until(|| socket.exists())).await?;
-        let import = control_plane.namespaces()?.enter(&components::import());
-        let import = tokio::task::spawn_blocking(move || pipe(&images, import));
+        let Self { control_plane, host, .. } = self;
+        host.start_runtime(&mut control_plane.machine).await?;
+        let import = host::import(&control_plane.machine, images)?;
 
         control_plane.start_apiserver(ADDRESS.into(), port).await?;
-        control_plane.define(crds).await?;
+        control_plane.define(&options.crds).await?;
         control_plane.start_scheduler()?;
-        let state = control_plane.state();
-        let storage = Storage::Local {
-            directory: state.path().join("volumes"),
-            node: NAME,
-            pid_file: namespaces::pid_file(state.path()),
+        let directory = control_plane.dir().join("volumes");
+        let storage = if options.workers.is_empty() {
+            Storage::Local { directory, node: NAME, pid_file: namespaces::pid_file(control_plane.dir()) }
+        } else {
+            Storage::Workers(directory)
         };
-        let kubelet = components::kubelet(state, &self.cgroup, &self.labels)?;
-        control_plane.spawn(KUBELET.name(), kubelet)?;
-        let coredns = components::coredns(control_plane.state(), &self.domains)?;
-        control_plane.spawn(COREDNS.name(), coredns)?;
+        host.start_kubelet(&mut control_plane.machine)?;
+        let coredns = components::coredns(control_plane.machine.state(), &options.domains)?;
+        control_plane.machine.spawn(COREDNS.name(), coredns)?;
         control_plane.start_controllers(storage).await?;
-        control_plane.wait_for(KUBELET.name(), is_ready(control_plane.client())).await?;
 
-        // Start kube-proxy only now, because it waits a long time between its checks if the node exists.
-        control_plane.spawn(KUBE_PROXY.name(), components::kube_proxy(control_plane.state())?)?;
-        let probe = control_plane.namespaces()?.enter(&components::probe(control_plane.state())?);
-        control_plane.wait_for(KUBE_PROXY.name(), succeeds(probe)).await?;
-        control_plane.wait_for(CONTAINERD, async { import.await? }).await
+        let (client, machine) = (control_plane.client(), &mut control_plane.machine);
+        host.takes_pods(machine, client).await?;
+        host.start_proxy(machine).await?;
+        machine.wait_for(CONTAINERD, import).await
     }
 
-    /// Adds images to a running node.
+    async fn start_workers(
+        &mut self,
+        zones: &[String],
+        images: &Arc<BuiltImages>,
+        port: u16,
+    ) -> anyhow::Result<()> {
+        self.kubectl().must(["taint", "node", NAME, TAINT]).await?;
+        let start = |(zone, number): (&String, u8)| {
+            let name = format!("worker{number}");
+            let host =
+                Host { cgroup: format!("{}/{name}", self.host.cgroup), name, number, labels: in_zone(zone) };
+            Worker::start(&self.control_plane, port, host, images)
+        };
+        self.workers = try_join_all(zones.iter().zip(1..).map(start)).await?;
+        Ok(())
+    }
+
+    /// The workers, in the order of their zones in the options.
+    pub fn workers(&self) -> &[Worker] {
+        &self.workers
+    }
+
+    /// The workers, for their forwarded ports.
+    pub fn workers_mut(&mut self) -> &mut [Worker] {
+        &mut self.workers
+    }
+
+    /// Adds images to a running node and its workers.
     pub async fn load(&self, images: Vec<Image>) -> anyhow::Result<()> {
-        let import = self.enter(&components::import())?;
-        let images = tokio::task::spawn_blocking(move || BuiltImages::build(&images)).await??;
+        let images = Arc::new(tokio::task::spawn_blocking(move || BuiltImages::build(&images)).await??);
         self.registry.add(&images)?;
-        tokio::task::spawn_blocking(move || pipe(&images, import)).await?
+        host::import(&self.control_plane.machine, &images)?.await?;
+        for worker in &self.workers {
+            host::import(&worker.machine, &images)?.await?;
+        }
+        Ok(())
     }
 
     /// A new client with all permissions. It must only be used in the runtime in which it was created.
@@ -254,6 +291,11 @@ impl Node {
     /// Waits for a Service with its own address, and forwards a port of the loopback interface to it. Returns the new
     /// port.
     pub async fn forward_service(&self, namespace: &str, name: &str, port: u16) -> anyhow::Result<u16> {
+        self.forward(self.service_address(namespace, name).await?, port)
+    }
+
+    /// Waits for a Service with its own address, and returns that.
+    pub async fn service_address(&self, namespace: &str, name: &str) -> anyhow::Result<IpAddr> {
         let services = Api::<Service>::namespaced(self.client(), namespace);
         let exists = |service: Option<&Service>| service.is_some();
         let service = timeout(SERVICE_LIMIT, await_condition(services, name, exists))
@@ -261,19 +303,17 @@ impl Node {
             .with_context(|| format!("Service {name} does not exist"))??;
         let address =
             service.and_then(|service| service.spec?.cluster_ip).context("the Service has no address")?;
-        let address = address.parse().with_context(|| format!("{address} is not an address"))?;
-        self.forward(address, port)
+        address.parse().with_context(|| format!("{address} is not an address"))
     }
 
     /// The command that runs `command` on the node, with its network, names and processes.
     pub fn enter(&self, command: &Command) -> anyhow::Result<Command> {
-        Ok(self.control_plane.namespaces()?.enter(command))
+        Ok(self.control_plane.machine.namespaces()?.enter(command))
     }
 
     /// Runs a command on the node, which must succeed, and returns its standard output.
     pub async fn exec(&self, command: &Command) -> anyhow::Result<String> {
-        let entered = self.enter(command)?;
-        succeeded(command, output(entered).await?)
+        host::exec(&self.control_plane.machine, command).await
     }
 }
 
@@ -281,32 +321,4 @@ impl AsRef<ControlPlane> for Node {
     fn as_ref(&self) -> &ControlPlane {
         &self.control_plane
     }
-}
-
-/// Runs a command, which is killed if the future is dropped.
-async fn output(command: Command) -> std::io::Result<Output> {
-    tokio::process::Command::from(command).stdin(Stdio::null()).kill_on_drop(true).output().await
-}
-
-/// Writes images to the standard input of a command. If the command ends early, its own error is reported.
-fn pipe(images: &BuiltImages, mut command: Command) -> anyhow::Result<()> {
-    let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
-    let written = process.stdin.take().map(|stdin| images.write(stdin)).transpose();
-    succeeded(&command, process.wait_with_output()?)?;
-    written.map(drop)
-}
-
-async fn is_ready(client: kube::Client) -> anyhow::Result<()> {
-    await_condition(Api::<ApiNode>::all(client), NAME, is_schedulable).await?;
-    Ok(())
-}
-
-/// Waits until a command succeeds.
-async fn succeeds(command: Command) -> anyhow::Result<()> {
-    let mut command = tokio::process::Command::from(command);
-    command.stdin(Stdio::null()).kill_on_drop(true);
-    while !command.output().await?.status.success() {
-        tokio::time::sleep(PROBE_INTERVAL).await;
-    }
-    Ok(())
 }

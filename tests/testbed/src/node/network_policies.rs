@@ -2,7 +2,8 @@
 
 use std::process::Command;
 
-use super::{NAME, Node, succeeds};
+use super::host::succeeds;
+use super::{NAME, Node};
 use crate::binaries::POLICIES;
 use crate::components::{ADMIN, command};
 use crate::state::State;
@@ -16,14 +17,14 @@ impl Node {
     ///
     /// The first call on a machine builds the necessary program, which takes minutes.
     pub async fn enforce_network_policies(&mut self) -> anyhow::Result<()> {
-        if !self.control_plane.runs(POLICIES.name()) {
+        if !self.control_plane.machine.processes().has(POLICIES.name()) {
             tokio::task::spawn_blocking(|| POLICIES.path()).await??;
             self.exec(&queue_connections()).await?;
-            let enforcer = enforcer(self.control_plane.state())?;
-            self.control_plane.spawn(POLICIES.name(), enforcer)?;
+            let enforcer = enforcer(self.control_plane.machine.state())?;
+            self.control_plane.machine.spawn(POLICIES.name(), enforcer)?;
         }
         let listens = self.enter(&listens())?;
-        self.control_plane.wait_for(POLICIES.name(), succeeds(listens)).await
+        self.control_plane.machine.wait_for(POLICIES.name(), succeeds(listens)).await
     }
 }
 

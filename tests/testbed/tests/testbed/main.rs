@@ -8,4 +8,5 @@ mod control_plane;
 mod node;
 mod processes;
 mod proxy;
+mod workers;
 mod workloads;

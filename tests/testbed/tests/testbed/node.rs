@@ -90,7 +90,7 @@ async fn create_etcd(client: kube::Client, class: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn health(port: u16) -> anyhow::Result<String> {
+pub async fn health(port: u16) -> anyhow::Result<String> {
     let mut connection = TcpStream::connect(("127.0.0.1", port)).await?;
     connection.write_all(b"GET /health HTTP/1.0\r\n\r\n").await?;
     let mut answer = String::new();
@@ -99,8 +99,11 @@ async fn health(port: u16) -> anyhow::Result<String> {
 }
 
 /// Waits until a Service responds, which is shortly after its pod has become ready.
-async fn answers(port: u16) {
-    while !health(port).await.is_ok_and(|answer| answer.contains(r#""health":"true""#)) {
+pub async fn answers(port: u16) {
+    // A connection that was opened while a node was down may never get an answer.
+    let is_healthy =
+        |answer: anyhow::Result<String>| answer.is_ok_and(|answer| answer.contains(r#""health":"true""#));
+    while !timeout(Duration::from_secs(5), health(port)).await.is_ok_and(is_healthy) {
         sleep(Duration::from_millis(50)).await;
     }
 }
@@ -228,7 +231,7 @@ async fn injected_faults_of_a_node_take_effect() -> anyhow::Result<()> {
 }
 
 /// Ids of all processes of a node, including those in containers, in the outer process namespace.
-fn processes(state: &Path) -> anyhow::Result<Vec<u32>> {
+pub fn processes(state: &Path) -> anyhow::Result<Vec<u32>> {
     let node = process_namespace(fs::read_to_string(state.join("namespaces.pid"))?.trim().parse()?)?;
     // Containers have process namespaces of their own, but descend from the node's.
     let descends = |pid: &u32| {
@@ -250,7 +253,7 @@ fn parent(pid: u32) -> Option<u32> {
 }
 
 /// The control groups of a node's containers.
-fn cgroups(processes: &[u32]) -> anyhow::Result<Vec<PathBuf>> {
+pub fn cgroups(processes: &[u32]) -> anyhow::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for pid in processes {
         // Short-lived processes, such as the shims of the container runtime, may have ended.
