@@ -14,7 +14,7 @@ use kube::runtime::conditions::is_deleted;
 use kube::runtime::wait::await_condition;
 use serde_json::Value;
 use testbed::evidence::Evidence;
-use testbed::{Image, Kubectl, Node, NodeOptions};
+use testbed::{Image, Kubectl, Node, NodeOptions, Worker};
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, POSTGRES_LOG, is_ready};
@@ -48,11 +48,11 @@ pub struct Bench {
 
 impl Bench {
     /// A node with the operator, installed from its own manifests.
-    pub async fn start(report: Report) -> anyhow::Result<Self> {
+    pub async fn start(report: Report, options: NodeOptions) -> anyhow::Result<Self> {
         report.begin(TITLE);
         let began = Instant::now();
         let operator = earlier_build().unwrap_or_else(|| PathBuf::from(OPERATOR));
-        let mut images = Image::cluster();
+        let mut images = options.images.clone();
         images.extend([Image::operator(operator.clone()), Image::versitygw()]);
         // `tests/conduct/` reads these files.
         let evidence = Evidence::of(Path::new(concat!(env!("CARGO_TARGET_TMPDIR"), "/evidence")), "e2e")?;
@@ -60,7 +60,7 @@ impl Bench {
         let crds = serde_saphyr::from_multiple::<Value>(&output(&operator, &["crds"])?)?;
         let crds = crds.into_iter().map(serde_json::from_value).collect::<Result<_, _>>()?;
         let domains = vec![(scenarios::proposal::DOMAIN.to_owned(), scenarios::external::ETCD.to_owned())];
-        let options = NodeOptions { images, crds, audit_log, domains, ..NodeOptions::default() };
+        let options = NodeOptions { images, crds, audit_log, domains, ..options };
         let node = Node::start(options).await?;
         let manifests = output(&operator, &["manifests", "--image", OPERATOR_IMAGE])?;
         node.kubectl().must_with_stdin(["apply", "-f", "-"], &manifests).await?;
@@ -111,7 +111,9 @@ impl Bench {
 
     /// Saves the logs of all pods for the checks in `tests/conduct/`, because they are deleted with the node.
     pub fn keep_logs(&self) -> io::Result<()> {
-        for pod in files(&self.node.control_plane().dir().join("logs/pods"))? {
+        let nodes = self.node.workers().iter().map(Worker::dir).chain([self.node.control_plane().dir()]);
+        let pods = nodes.map(|node| files(&node.join("logs/pods"))).collect::<io::Result<Vec<_>>>()?;
+        for pod in pods.concat() {
             let name = pod.file_name().unwrap_or_default().to_string_lossy();
             let writer =
                 if name.starts_with(&format!("{OPERATOR_NAMESPACE}_")) { "operator" } else { "component" };

@@ -99,6 +99,16 @@ impl Cluster {
 
     /// Applies a manifest, and waits until a client can write, even if something is not Ready.
     pub async fn serving(node: &Node, report: &Report, manifest: Manifest) -> anyhow::Result<Self> {
+        Self::serving_with(node, report, manifest, Ok).await
+    }
+
+    /// Like [`Self::serving`], with a client whose settings `adjust` changes.
+    pub async fn serving_with(
+        node: &Node,
+        report: &Report,
+        manifest: Manifest,
+        adjust: impl FnOnce(Gateway) -> anyhow::Result<Gateway>,
+    ) -> anyhow::Result<Self> {
         let (client, kubectl) = (node.client(), node.kubectl());
         let watch = Watch::start(&client, &manifest, report);
         let began = Instant::now();
@@ -108,7 +118,7 @@ impl Cluster {
         let port = node.forward_service(manifest.namespace, &connection.service, POSTGRES).await?;
         let password = manifest.password.clone().or(connection.password);
         let password = password.context("the connection Secret has no password")?;
-        let journal = Journal::start(Gateway::new(port, manifest.database, password));
+        let journal = Journal::start(adjust(Gateway::new(port, manifest.database, password))?);
         let first_write = Duration::ZERO;
         let cluster = Self { manifest, report: report.clone(), watch, journal, first_write, client, kubectl };
         let serves = async {

@@ -50,6 +50,13 @@ impl Exits {
         Ok(process)
     }
 
+    /// Accepts all exits so far.
+    pub fn excuse(&self) {
+        for replica in self.lock().values_mut() {
+            replica.explained = replica.restarts;
+        }
+    }
+
     /// Fails if a replica has exited since the last check, and no scenario has killed it.
     pub fn check(&self) -> anyhow::Result<()> {
         let mut unexplained = Vec::new();

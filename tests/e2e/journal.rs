@@ -126,6 +126,12 @@ impl Journal {
         self.writer.abort();
     }
 
+    /// Stops writing, and no longer counts the time without writes as an outage.
+    pub fn retire(&self) {
+        self.stop();
+        lock(&self.ledger).last = None;
+    }
+
     /// Starts a new record.
     pub fn mark(&self) {
         let mut ledger = lock(&self.ledger);
@@ -272,6 +278,11 @@ impl Gateway {
     /// Connects as another user, who has their own table.
     pub fn of(self, user: &'static str, table: &'static str) -> Self {
         Self { user, table, ..self }
+    }
+
+    /// Connects to another port of the loopback interface.
+    pub fn at(self, port: u16) -> Self {
+        Self { port, ..self }
     }
 
     /// Waits this long for a connection.

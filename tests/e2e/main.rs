@@ -1,6 +1,6 @@
 //! Databases on a real node, with a real kubelet, real PostgreSQL, and a client that writes continuously.
 //!
-//! The scenarios share a node and run in the given order. After a failure, the remaining ones still run.
+//! Most scenarios share a node, and all run in the given order. After a failure, the remaining ones still run.
 //! `report.rs` writes a report. A scenario is retried once after a timeout, and never after a wrong result. `make e2e`
 //! runs all of them, `make e2e ONLY=failover,hang` those with one of these texts in their names, and `make test` all
 //! except the long ones.
@@ -15,6 +15,7 @@ mod connection;
 mod consensus;
 mod episode;
 mod exits;
+mod history;
 mod idle;
 mod journal;
 mod metrics;
@@ -34,7 +35,7 @@ use std::{fs, io};
 
 use anyhow::Context;
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
-use testbed::node;
+use testbed::{NodeOptions, node};
 use tokio::runtime::Runtime;
 use tokio::time::error::Elapsed;
 
@@ -63,21 +64,41 @@ impl Runner {
             return Ok(Completion::ignored_with(reason));
         }
         let mut shared = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
-        if let SharedBench::NotStarted = *shared {
+        if let Some(options) = scenario.own_nodes {
+            self.end(&mut shared)?;
+            *shared = SharedBench::Ready(self.start(options())?);
+        } else if let SharedBench::NotStarted = *shared {
             *shared = SharedBench::Failed;
-            let bench = self.runtime.block_on(Bench::start(self.report.clone()));
-            self.report.end(bench.as_ref().err().map(|error| format!("{error:#}")));
-            *shared = SharedBench::Ready(Box::new(bench.map_err(|error| in_words(&error))?));
+            *shared = SharedBench::Ready(self.start(NodeOptions::default())?);
         }
         let SharedBench::Ready(bench) = &mut *shared else { return Err("the node did not start".into()) };
         let mut result = self.run_scenario(scenario, bench);
-        // On a busy machine, any step can exceed its time limit. A soak run counts such failures.
-        if !soak::is_wanted() && result.as_ref().is_err_and(is_timeout) {
+        if scenario.own_nodes.is_some() {
+            self.end(&mut shared)?;
+        } else if !soak::is_wanted() && result.as_ref().is_err_and(is_timeout) {
+            // On a busy machine, any step can exceed its time limit. A soak run counts such failures.
             eprintln!("retrying on a new cluster after a timeout: {}", scenario.name);
             self.retries.fetch_add(1, Ordering::Relaxed);
             result = self.run_scenario(scenario, bench);
         }
         result.map_err(|error| in_words(&error)).map(|()| Completion::Completed)
+    }
+
+    fn start(&self, options: NodeOptions) -> Result<Box<Bench>, Failed> {
+        let bench = self.runtime.block_on(Bench::start(self.report.clone(), options));
+        self.report.end(bench.as_ref().err().map(|error| format!("{error:#}")));
+        bench.map(Box::new).map_err(|error| in_words(&error))
+    }
+
+    /// Keeps the logs of a bench, and ends it.
+    fn end(&self, shared: &mut SharedBench) -> io::Result<()> {
+        let SharedBench::Ready(bench) = std::mem::replace(shared, SharedBench::NotStarted) else {
+            return Ok(());
+        };
+        let kept = bench.keep_logs();
+        // Its clients must end before their runtime.
+        self.runtime.block_on(async { drop(bench) });
+        kept
     }
 
     /// Runs a scenario. After a failure, prints the state of the cluster and removes it.
@@ -90,6 +111,9 @@ impl Runner {
         if result.is_err() {
             self.runtime.block_on(async {
                 bench.diagnose().await?;
+                if scenario.own_nodes.is_some() {
+                    return Ok(());
+                }
                 bench.discard_cluster().await.context("the cluster cannot be removed")
             })?;
         }
@@ -139,18 +163,10 @@ fn main() -> ExitCode {
         Trial::ignorable_test(scenario.name, move || runner.run(scenario)).with_ignored_flag(scenario.long)
     });
     let conclusion = libtest_mimic::run(&arguments, trials.collect());
-    // Drop the node here, so that its clients end before their runtime.
-    let shared = std::mem::replace(
-        &mut *runner.shared.lock().unwrap_or_else(PoisonError::into_inner),
-        SharedBench::NotStarted,
-    );
-    let ran = !matches!(shared, SharedBench::NotStarted);
-    let kept = if let SharedBench::Ready(bench) = &shared { bench.keep_logs() } else { Ok(()) };
-    runner.runtime.block_on(async { drop(shared) });
-    kept.unwrap();
+    runner.end(&mut runner.shared.lock().unwrap_or_else(PoisonError::into_inner)).unwrap();
     let (passed, failed, retries) =
         (conclusion.num_passed, conclusion.num_failed, runner.retries.load(Ordering::Relaxed));
-    if ran {
+    if passed + failed > 0 {
         runner.write().unwrap();
         println!("e2e: {passed} passed, {failed} failed, {retries} retried after a timeout");
     }

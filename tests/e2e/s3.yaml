@@ -8,6 +8,7 @@ apiVersion: v1
 kind: Pod
 metadata: {name: s3, namespace: multigres, labels: {app: s3}}
 spec:
+  nodeName: node # beside the control plane, which never fails
   containers:
   - name: s3
     image: localhost/multigres/versitygw:v1.8.0

@@ -20,6 +20,7 @@ mod logins;
 mod neighbors;
 mod network_policies;
 mod new_bucket;
+mod nodes;
 mod observability;
 mod online;
 mod parameters;
@@ -44,6 +45,7 @@ pub mod upgrade;
 mod volumes;
 
 use futures::future::BoxFuture;
+use testbed::NodeOptions;
 
 use crate::bench::{Bench, two_cells};
 
@@ -57,6 +59,8 @@ pub struct Scenario {
     pub soaks: bool,
     /// True if the scenario takes long. `make test` does not run it, but `make e2e` does.
     pub long: bool,
+    /// The nodes of a scenario that does not run on the shared one.
+    pub own_nodes: Option<fn() -> NodeOptions>,
     pub play: Play,
 }
 
@@ -86,6 +90,7 @@ macro_rules! scenario {
             title: $title,
             soaks: false,
             long: false,
+            own_nodes: None,
             play: |bench| Box::pin($theme::$name(bench)),
         }
     };
@@ -105,6 +110,13 @@ macro_rules! long {
 macro_rules! soak {
     ($theme:ident::$name:ident, $title:literal) => {
         Scenario { soaks: true, ..scenario!($theme::$name, $title) }
+    };
+}
+
+/// A long scenario on three workers.
+macro_rules! on_workers {
+    ($theme:ident::$name:ident, $title:literal) => {
+        Scenario { own_nodes: Some(nodes::options), ..long!(soak $theme::$name, $title) }
     };
 }
 
@@ -229,4 +241,6 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(observability::components_serve_metrics, "Metrics of all components are read"),
     long!(etcd::a_member_that_lost_its_volume_is_replaced, "An etcd member loses its volume"),
     scenario!(online::the_status_was_always_correct, "Errors of the status"),
+    on_workers!(nodes::three_cells_survive_each_fault, "Nodes fail under the manifest for production"),
+    on_workers!(nodes::one_cell_survives_each_fault, "Nodes fail under a cluster with one cell"),
 ];

@@ -16,6 +16,7 @@ mod control_plane;
 pub mod detached;
 pub mod evidence;
 mod fake_nodes;
+pub mod history;
 mod images;
 mod kubeconfig;
 mod kubectl;

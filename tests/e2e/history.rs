@@ -1,0 +1,183 @@
+//! Clients that write values which no other write has, read them, and record what they are told. They repeat no write.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use anyhow::Context;
+use testbed::history::{self, Anomaly, Outcome, Read, Write};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+use tokio_postgres::{Client, SimpleQueryMessage};
+
+use crate::cluster::PATIENCE;
+use crate::journal::{Gateway, in_words};
+
+const PAUSE: Duration = Duration::from_millis(200);
+const STATEMENT_TIMEOUT: Duration = Duration::from_secs(3);
+const READ_TIMEOUT: Duration = Duration::from_secs(20);
+/// A server that becomes the primary again has a new start time or a new timeline.
+const TABLE: &str = "create table history (value bigint primary key, writer text not null default \
+                     pg_postmaster_start_time()::text || ' ' || left(pg_walfile_name(pg_current_wal_lsn()), 8))";
+/// Beginnings of the error codes which say that nothing was committed: constraints, read-only servers, rollbacks, rights,
+/// resources, a server that takes no connections, and the failover buffer of Multigres.
+const REFUSALS: [&str; 9] = ["23", "25", "40001", "40P01", "42", "53", "57P03", "MTB", "MTF"];
+
+/// Clients that work until they are dropped.
+pub struct Clients {
+    gateways: Vec<Gateway>,
+    record: Arc<Mutex<Record>>,
+    _tasks: JoinSet<()>,
+}
+
+#[derive(Default)]
+struct Record {
+    /// The value of a write is its index. It is `Unknown` until it has an answer.
+    writes: Vec<Write>,
+    newest: Option<i64>,
+    stale_reads: usize,
+}
+
+impl Clients {
+    /// Starts one client for each gateway.
+    pub async fn start(gateways: Vec<Gateway>) -> anyhow::Result<Self> {
+        let (record, mut tasks) = (Arc::default(), JoinSet::new());
+        session(&gateways).await?.batch_execute(TABLE).await.map_err(in_words)?;
+        for (client, gateway) in gateways.iter().enumerate() {
+            tasks.spawn(work(client, gateway.clone(), Arc::clone(&record)));
+        }
+        Ok(Self { gateways, record, _tasks: tasks })
+    }
+
+    /// All writes so far.
+    pub fn writes(&self) -> Vec<Write> {
+        lock(&self.record).writes.clone()
+    }
+
+    /// Number of reads so far that lacked the newest acknowledged value.
+    pub fn stale_reads(&self) -> usize {
+        lock(&self.record).stale_reads
+    }
+
+    /// The longest time since `from` in which none of these clients could write.
+    pub fn longest_pause(&self, clients: &[usize], from: Instant) -> Duration {
+        history::longest_pause(&lock(&self.record).writes, clients, from, Instant::now())
+    }
+
+    /// Waits until each of these clients has written without a pause for some seconds.
+    pub async fn until_steady(&self, clients: &[usize]) -> anyhow::Result<()> {
+        const STEADY: Duration = Duration::from_secs(8);
+        let steady = async {
+            loop {
+                let from = Instant::now();
+                sleep(STEADY).await;
+                if clients.iter().all(|client| self.longest_pause(&[*client], from) < STATEMENT_TIMEOUT) {
+                    return;
+                }
+            }
+        };
+        timeout(PATIENCE, steady).await.context("writes do not return")
+    }
+
+    /// Reads all values, and checks the whole history.
+    pub async fn anomalies(&self) -> anyhow::Result<Vec<Anomaly>> {
+        let read = async {
+            loop {
+                let (client, sent) = (session(&self.gateways).await?, Instant::now());
+                if let Ok(Ok(values)) =
+                    timeout(READ_TIMEOUT, column(&client, "select value from history")).await
+                {
+                    let values = values.iter().map(|value| value.parse()).collect::<Result<_, _>>()?;
+                    return anyhow::Ok(Read { sent, values });
+                }
+                sleep(PAUSE).await;
+            }
+        };
+        let read = timeout(PATIENCE, read).await.context("the values cannot be read")??;
+        Ok(history::anomalies(&lock(&self.record).writes, &read).into_iter().collect())
+    }
+
+    /// Deletes an acknowledged value and adds one that no client has sent. Returns the anomalies that this must cause.
+    pub async fn plant_anomalies(&self) -> anyhow::Result<Vec<Anomaly>> {
+        let lost = lock(&self.record).newest.context("no write was acknowledged")?;
+        let plant = format!("update history set value = -1 where value = {lost}");
+        session(&self.gateways).await?.batch_execute(&plant).await.map_err(in_words)?;
+        Ok(vec![Anomaly::Lost(lost), Anomaly::Unwanted(-1)])
+    }
+}
+
+fn lock(record: &Mutex<Record>) -> MutexGuard<'_, Record> {
+    record.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A session through the first gateway that accepts one.
+async fn session(gateways: &[Gateway]) -> anyhow::Result<Client> {
+    let connected = async {
+        loop {
+            for gateway in gateways {
+                if let Ok(client) = gateway.connect().await {
+                    return client;
+                }
+            }
+            sleep(PAUSE).await;
+        }
+    };
+    timeout(PATIENCE, connected).await.context("no gateway accepts a session")
+}
+
+/// Writes and reads in turns, with a new session after each error.
+async fn work(client: usize, gateway: Gateway, record: Arc<Mutex<Record>>) {
+    loop {
+        if let Ok(session) = gateway.connect().await {
+            while write(client, &session, &record).await {
+                sleep(PAUSE).await;
+                if !read(&session, &record).await {
+                    break;
+                }
+            }
+        }
+        sleep(PAUSE).await;
+    }
+}
+
+/// Returns true if the write was acknowledged.
+async fn write(client: usize, session: &Client, record: &Mutex<Record>) -> bool {
+    let (index, value) = {
+        let (writes, now) = (&mut lock(record).writes, Instant::now());
+        let (index, value) = (writes.len(), writes.len().try_into().unwrap());
+        writes.push(Write { value, client, sent: now, ended: now, outcome: Outcome::Unknown });
+        (index, value)
+    };
+    let insert = format!("insert into history (value) values ({value}) returning writer");
+    let is_refusal = |code: &str| REFUSALS.iter().any(|refusal| code.starts_with(refusal));
+    let outcome = match timeout(STATEMENT_TIMEOUT, column(session, &insert)).await {
+        Ok(Ok(writer)) => Outcome::Acknowledged(writer.concat()),
+        Ok(Err(error)) if error.code().is_some_and(|code| is_refusal(code.code())) => Outcome::Refused,
+        Ok(Err(_)) | Err(_) => Outcome::Unknown,
+    };
+    let is_acknowledged = matches!(outcome, Outcome::Acknowledged(_));
+    let mut record = lock(record);
+    (record.writes[index].ended, record.writes[index].outcome) = (Instant::now(), outcome);
+    if is_acknowledged {
+        record.newest = Some(value);
+    }
+    is_acknowledged
+}
+
+/// Reads the newest value that was acknowledged to any client. Returns true if the read got an answer.
+async fn read(session: &Client, record: &Mutex<Record>) -> bool {
+    let Some(newest) = lock(record).newest else { return true };
+    let select = format!("select value from history where value = {newest}");
+    let Ok(Ok(found)) = timeout(STATEMENT_TIMEOUT, column(session, &select)).await else { return false };
+    lock(record).stale_reads += usize::from(found.is_empty());
+    true
+}
+
+/// The first column of a statement's rows.
+async fn column(session: &Client, statement: &str) -> Result<Vec<String>, tokio_postgres::Error> {
+    let messages = session.simple_query(statement).await?;
+    let values = messages.iter().filter_map(|message| match message {
+        SimpleQueryMessage::Row(row) => row.get(0).map(str::to_owned),
+        _ => None,
+    });
+    Ok(values.collect())
+}

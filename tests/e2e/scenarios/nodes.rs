@@ -1,0 +1,130 @@
+//! Three workers fail in a seeded series, while a client on each of them writes and reads.
+
+mod faults;
+mod layouts;
+mod table;
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, ensure};
+use rand::rngs::StdRng;
+use rand::seq::SliceRandom;
+use rand::{Rng, SeedableRng};
+
+pub use layouts::options;
+
+use crate::bench::{Bench, operator_is_scaled};
+use crate::cluster::Cluster;
+use crate::history::Clients;
+use crate::soak;
+use faults::{FAULTS, Fault, worker_of};
+use table::Row;
+
+/// The indexes of the workers, and of their clients.
+const WORKERS: [usize; 3] = [0, 1, 2];
+
+pub async fn three_cells_survive_each_fault(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, clients) = layouts::production(bench).await?;
+    survives(bench, &cluster, &clients).await
+}
+
+pub async fn one_cell_survives_each_fault(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, clients) = layouts::one_cell(bench).await?;
+    survives(bench, &cluster, &clients).await
+}
+
+async fn survives(bench: &mut Bench, cluster: &Cluster, clients: &Clients) -> anyhow::Result<()> {
+    let seed = soak::first_seed();
+    let mut rows = Vec::new();
+    let played = play(bench, cluster, clients, seed, &mut rows).await;
+    // Replicas of the operator end with their node, and when they lose their Lease.
+    bench.exits.excuse();
+    bench.report.table(&format!("SEED={seed}"), &table::of(&rows));
+    played.with_context(|| format!("SEED={seed}"))?;
+    let stuck: Vec<String> =
+        rows.iter().filter(|row| row.is_stuck).map(|row| row.fault.to_string()).collect();
+    ensure!(stuck.is_empty(), "SEED={seed}: writes returned only after the end of: {}", stuck.join("; "));
+
+    let planted = clients.plant_anomalies().await?;
+    let found = clients.anomalies().await?;
+    ensure!(found == planted, "the checks find {found:?} instead of the planted {planted:?}");
+    Ok(())
+}
+
+/// Each round has each fault once, in its own order. Two of three faults hit the primary's worker.
+async fn play(
+    bench: &mut Bench,
+    cluster: &Cluster,
+    clients: &Clients,
+    seed: usize,
+    rows: &mut Vec<Row>,
+) -> anyhow::Result<()> {
+    let mut random = StdRng::seed_from_u64(seed.try_into()?);
+    let mut round = Vec::new();
+    for number in 1..=if soak::is_wanted() { soak::repeats() } else { FAULTS.len() } {
+        if round.is_empty() {
+            round = FAULTS.to_vec();
+            round.shuffle(&mut random);
+        }
+        let fault = round.pop().context("a round has faults")?;
+        let before = cluster.settled().await?;
+        let primary =
+            worker_of(&bench.node, before.primary().and_then(|pod| before.pod(pod)).context("no primary")?)?;
+        let victim = (primary + [0, 0, 0, 0, 1, 2][random.random_range(0..6)]) % WORKERS.len();
+        // Kubernetes notices after 50 s that a node is gone.
+        let lasts = Duration::from_secs(random.random_range(20..70));
+        let names = (bench.node.workers()[victim].name(), bench.node.workers()[primary].name());
+        bench
+            .report
+            .note(&format!("fault {number}: {fault}; {}, and the primary is on {}", names.0, names.1));
+
+        let row = strike(bench, cluster, clients, fault, victim, lasts).await;
+        let row = row.with_context(|| format!("fault {number}: {fault}"))?;
+        bench.report.note(&format!("fault {number}: {row:?}"));
+        let anomalies = row.anomalies.clone();
+        rows.push(row);
+        ensure!(anomalies.is_empty(), "after fault {number}, {fault}: {anomalies:?}");
+    }
+    Ok(())
+}
+
+/// Causes a fault, waits until everything has recovered, and checks the history.
+async fn strike(
+    bench: &mut Bench,
+    cluster: &Cluster,
+    clients: &Clients,
+    fault: Fault,
+    victim: usize,
+    lasts: Duration,
+) -> anyhow::Result<Row> {
+    let (began, writes, stale_reads) = (Instant::now(), clients.writes().len(), clients.stale_reads());
+    let spared: Vec<usize> =
+        WORKERS.into_iter().filter(|worker| *worker != victim || !matches!(fault, Fault::Node(_))).collect();
+    let mut is_stuck = false;
+    match fault {
+        Fault::Node(fault) => {
+            bench.node.fail(victim, fault).await?;
+            tokio::time::sleep(lasts).await;
+            is_stuck = clients.until_steady(&spared).await.is_err();
+            bench.node.bring_back(victim).await?;
+            bench.report.note("the worker is back");
+        }
+        Fault::Drains => faults::drain_all(&bench.node, cluster, victim).await?,
+        Fault::Rollout => faults::roll_out(cluster).await?,
+        Fault::OperatorKilled => faults::kill_operator(&bench.node).await?,
+    }
+    clients.until_steady(&WORKERS).await?;
+    operator_is_scaled(&bench.node).await?;
+    cluster.settled().await?;
+    clients.until_steady(&WORKERS).await?;
+    let pauses = spared.iter().map(|client| clients.longest_pause(&[*client], began));
+    Ok(Row {
+        fault,
+        outcomes: table::outcomes(&clients.writes()[writes..]),
+        stale_reads: clients.stale_reads() - stale_reads,
+        pause_of_all: clients.longest_pause(&WORKERS, began),
+        pause_of_one: pauses.max().unwrap_or_default(),
+        is_stuck,
+        anomalies: clients.anomalies().await?,
+    })
+}

@@ -1,0 +1,111 @@
+//! The clusters on three workers, and their clients.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use multigres_crds::defaults;
+use serde_json::json;
+use testbed::pki::Authority;
+use testbed::{Image, NodeOptions};
+
+use super::WORKERS;
+use super::faults::worker_of;
+use crate::bench::Bench;
+use crate::buckets::serve_buckets;
+use crate::cluster::{Cluster, Manifest, POSTGRES, create_namespace};
+use crate::history::Clients;
+use crate::journal::Gateway;
+use crate::scenarios::renewal::store;
+
+/// The namespace of the S3 server's Secrets.
+const NAMESPACE: &str = "multigres";
+/// The Service for the gateways of all cells that `docs/logins.md` recommends.
+const SERVICE: &str = "shop-gateways";
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+const BUCKET: (&str, &str) = (
+    "{bucket: shop-backups, region: eu-central-1, credentialsSecretRef: {name: shop-backups}}",
+    "{bucket: backups, region: us-east-1, endpoint: 'https://s3.multigres.svc:7070', \
+     credentialsSecretRef: {name: s3-keys}, caSecretRef: {name: s3-ca}}",
+);
+
+/// A worker in each zone of `docs/production.md`, and images with the default names.
+pub fn options() -> NodeOptions {
+    let images = vec![
+        Image::etcd().named(defaults::ETCD_IMAGE),
+        Image::multigres().named(defaults::MULTIGRES_IMAGE),
+        Image::pgctld().named(defaults::POSTGRES_IMAGE),
+        Image::postgres_17("17.7"),
+    ];
+    let workers = ["a", "b", "c"].map(|zone| format!("eu-central-1{zone}")).into();
+    NodeOptions { images, workers, labels: Vec::new(), ..NodeOptions::default() }
+}
+
+/// The manifest of `docs/production.md`, with the testbed's bucket and less CPU and memory.
+pub async fn production(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
+    let page = include_str!("../../../../docs/production.md");
+    let text = page.split("```").find_map(|block| block.strip_prefix("yaml\n")).context("no manifest")?;
+    let smaller = (
+        r#"{requests: {cpu: "2", memory: 8Gi}, limits: {memory: 8Gi}}"#,
+        "{requests: {cpu: 250m, memory: 1Gi}, limits: {memory: 1Gi}}",
+    );
+    let manifest =
+        manifest("production.yaml", text, &[smaller, ("shop-gateway-tls", "gateway-certificate")])?;
+    let authority = Authority::new()?;
+    create_namespace(&bench.node, NAMESPACE).await?;
+    store(&bench.node.kubectl(), NAMESPACE, &authority.server_named(&[SERVICE])?).await?;
+    online(bench, manifest, |gateway| gateway.verifying(&authority.identity().certificate, SERVICE)).await
+}
+
+pub async fn one_cell(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
+    create_namespace(&bench.node, NAMESPACE).await?;
+    online(bench, manifest("one-cell.yaml", include_str!("../../one-cell.yaml"), &[])?, Ok).await
+}
+
+fn manifest(file: &'static str, text: &str, changes: &[(&str, &str)]) -> anyhow::Result<Manifest> {
+    let mut text = text.to_owned();
+    for (from, to) in changes.iter().chain([&BUCKET]) {
+        ensure!(text.contains(from), "{from:?} is not in {file}");
+        text = text.replace(from, to);
+    }
+    let manifest =
+        Manifest { file, namespace: "shop", cluster: "shop", database: "orders", text, password: None };
+    Ok(manifest.within(NAMESPACE))
+}
+
+/// Brings a cluster online, and starts a client on each worker. `secure` gives a client its settings for TLS.
+async fn online(
+    bench: &mut Bench,
+    manifest: Manifest,
+    secure: impl FnOnce(Gateway) -> anyhow::Result<Gateway>,
+) -> anyhow::Result<(Cluster, Clients)> {
+    let kubectl = bench.node.kubectl();
+    serve_buckets(&kubectl, &bench.report).await?;
+    let service = json!({
+        "apiVersion": "v1", "kind": "Service", "metadata": {"name": SERVICE, "namespace": NAMESPACE},
+        "spec": {
+            "selector": {"multigres.com/cluster": manifest.cluster, "multigres.com/component": "multigateway"},
+            "ports": [{"port": POSTGRES, "targetPort": "postgres"}],
+        },
+    });
+    kubectl.must_with_stdin(["apply", "-f", "-"], &service.to_string()).await?;
+    let patient = |gateway| Ok(secure(gateway)?.within(CONNECT_TIMEOUT));
+    let cluster = Cluster::serving_with(&bench.node, &bench.report, manifest, patient).await?;
+    cluster.journal.retire();
+    let seen = cluster.settled().await?;
+    cluster.show(&["get", "pods", "--all-namespaces", "-o", "wide"]).await?;
+    let used =
+        seen.pods.iter().map(|pod| worker_of(&bench.node, pod)).collect::<anyhow::Result<BTreeSet<_>>>()?;
+    ensure!(used == WORKERS.into(), "two instances share a worker");
+
+    let service = SocketAddr::new(bench.node.service_address(NAMESPACE, SERVICE).await?, POSTGRES);
+    let gateways = bench
+        .node
+        .workers_mut()
+        .iter_mut()
+        .map(|worker| Ok(cluster.journal.gateway().at(worker.forward(service)?)));
+    let clients = Clients::start(gateways.collect::<anyhow::Result<_>>()?).await?;
+    clients.until_steady(&WORKERS).await?;
+    Ok((cluster, clients))
+}
