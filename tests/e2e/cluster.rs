@@ -312,24 +312,30 @@ impl Cluster {
         }
     }
 
+    /// Waits until the status says that everything matches the spec. Unlike [`Self::settled`], this works with internal
+    /// TLS, where the admin server answers only within its pod.
+    pub async fn ready(&self) -> anyhow::Result<Seen> {
+        self.until("the cluster is Ready", Seen::is_settled).await
+    }
+
     /// Waits until everything matches the spec, every instance is a full member of its shard, and the status names
     /// the current primary. The status may name the previous primary until the operator has looked at the poolers
     /// again.
     pub async fn settled(&self) -> anyhow::Result<Seen> {
-        let mut seen = self.until("the cluster is Ready", Seen::is_settled).await?;
+        let mut seen = self.ready().await?;
         let agreed = async {
             loop {
                 match Consensus::ask(self).await {
                     Ok(consensus) if seen.agrees_with(&consensus) => break,
                     _ => sleep(INTERVAL).await,
                 }
-                seen = self.until("the cluster is Ready", Seen::is_settled).await?;
+                seen = self.ready().await?;
             }
             anyhow::Ok(())
         };
         timeout(PATIENCE, agreed).await.context("the status is not what the poolers say")??;
         // The status may have changed in the meantime.
-        self.until("the cluster is Ready", Seen::is_settled).await
+        self.ready().await
     }
 
     pub fn client(&self) -> &Client {

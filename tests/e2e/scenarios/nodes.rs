@@ -67,7 +67,7 @@ async fn play(
             round.shuffle(&mut random);
         }
         let fault = round.pop().context("a round has faults")?;
-        let before = cluster.settled().await?;
+        let before = cluster.ready().await?;
         let primary =
             worker_of(&bench.node, before.primary().and_then(|pod| before.pod(pod)).context("no primary")?)?;
         let victim = (primary + [0, 0, 0, 0, 1, 2][random.random_range(0..6)]) % WORKERS.len();
@@ -115,7 +115,7 @@ async fn strike(
     }
     clients.until_steady(&WORKERS).await?;
     operator_is_scaled(&bench.node).await?;
-    cluster.settled().await?;
+    cluster.ready().await?;
     clients.until_steady(&WORKERS).await?;
     let pauses = spared.iter().map(|client| clients.longest_pause(&[*client], began));
     Ok(Row {

@@ -93,7 +93,7 @@ async fn online(
     let patient = |gateway| Ok(secure(gateway)?.within(CONNECT_TIMEOUT));
     let cluster = Cluster::serving_with(&bench.node, &bench.report, manifest, patient).await?;
     cluster.journal.retire();
-    let seen = cluster.settled().await?;
+    let seen = cluster.ready().await?;
     cluster.show(&["get", "pods", "--all-namespaces", "-o", "wide"]).await?;
     let used =
         seen.pods.iter().map(|pod| worker_of(&bench.node, pod)).collect::<anyhow::Result<BTreeSet<_>>>()?;
