@@ -90,7 +90,7 @@ mod tests {
         let at = |name: &str| directory.path().join(name);
         let remove = format!("[ ! -e data/locked ] || {{ {REFUSAL}; }}");
         let program = format!(
-            "#!/bin/sh\ncase $1 in repo-ls) {list};; repo-put) {put}; touch put;; *) {remove};; esac"
+            "#!/bin/sh\necho 'P00   WARN: backup'\ncase $1 in repo-ls) {list};; repo-put) {put}; touch put;; *) {remove};; esac"
         );
         let script = format!("{first}\n{SCRIPT}");
         fs::write(at("pgbackrest"), program).unwrap();

@@ -49,8 +49,10 @@ mod tests {
     use crate::build::{Build, Environment};
 
     /// A pgBackRest with the directory `p` as its bucket, in which no empty directories exist. `$DURING` runs while it
-    /// writes.
+    /// writes. Like the real one, it may warn on both outputs.
     const PGBACKREST: &str = r#"#!/bin/sh
+echo "P00   WARN: configuration file contains invalid option 'repo1-symlink'"
+echo "ERROR: ld.so: object 'agent.so' from LD_PRELOAD cannot be preloaded: ignored." >&2
 case $1 in
 repo-ls) ls "p/${2:-}" 2>/dev/null || true ;;
 repo-rm) [ "$2" = --recurse ] || exec test ! -e locked; rm -r "p/$3"; rmdir "p/${3%/*}" ;;
@@ -77,6 +79,7 @@ esac"#;
             .env("PATH", format!(".:{}", std::env::var("PATH").unwrap()))
             .envs([("PGBACKREST_REPO1_PATH", "/p"), ("DURING", during)])
             .stdout(Stdio::null())
+            .stderr(Stdio::null())
             .spawn()
             .unwrap()
     }

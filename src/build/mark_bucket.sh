@@ -5,7 +5,8 @@
 # A mark is a directory owner/NAMESPACE_CLUSTER_KUBERNETES with any file in it. Buckets are not asked to compare and swap:
 # each contender writes its own entry, looks again, and withdraws if it sees another owner. So at most one of them stays.
 set -fu
-export PGBACKREST_STANZA=multigres PGBACKREST_LOG_LEVEL_CONSOLE=error PGBACKREST_LOG_LEVEL_FILE=off
+export PGBACKREST_STANZA=multigres PGBACKREST_LOG_LEVEL_FILE=off
+export PGBACKREST_LOG_LEVEL_CONSOLE=error PGBACKREST_LOG_LEVEL_STDERR=off
 path=${PGBACKREST_REPO1_PATH:-$(sed -n 's/^repo1-path=//p' "$PGBACKREST_CONFIG")}
 
 fail() {
@@ -13,9 +14,11 @@ fail() {
     exit "${2:-1}"
 }
 
+# Sets $said to the names in a directory. pgBackRest prints warnings about its settings among them, at any log level.
 list() {
-    said=$(pgbackrest repo-ls "$@" 2>&1) ||
+    said=$(pgbackrest repo-ls "$@") ||
         fail "its bucket cannot be read: $(cause). Create the bucket, or correct the credentials or their permissions"
+    said=$(printf '%s\n' "$said" | sed '/^P[0-9]*  *WARN: /d')
 }
 
 # Sets $own to the most complete mark of the owner, and $stranger to that of another. The last part may be unknown.

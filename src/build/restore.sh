@@ -281,7 +281,7 @@ check() {
 # Counts the complete backups of this job if $1 is true, and all other backups if it is false.
 count() {
     sql template1 --set=job="$JOB_ID" --set=same="$1" <<'SQL'
-\set info `pgbackrest --output=json --log-level-console=off info`
+\set info `pgbackrest --output=json --log-level-console=off info | grep -v '^P[0-9]*  *WARN: '`
 SELECT pg_catalog.count(*)
 FROM pg_catalog.jsonb_array_elements(:'info') stanza, pg_catalog.jsonb_array_elements(stanza -> 'backup') backup
 WHERE (backup -> 'annotation' ->> 'job_id' IS NOT DISTINCT FROM :'job' AND backup ->> 'error' = 'false') = :'same'
