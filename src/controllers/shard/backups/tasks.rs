@@ -25,8 +25,8 @@ use crate::events::{EventReason, Events};
 use crate::status::progress;
 use crate::topology::{Access, BackupOrder, Expiry, Id, Roles, Run, StoredBackup, Topology};
 
-/// Interval of the looks at a backup.
-const LOOK_INTERVAL: Duration = Duration::from_secs(2);
+/// Shortest and longest time between two looks at a backup. Each starts programs beside the copy, and slows it.
+const LOOK_INTERVALS: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(10));
 /// Shortest and longest time between two writes of the progress. It grows with the duration of the backup.
 const PROGRESS_INTERVALS: (Duration, Duration) = (Duration::from_secs(4), Duration::from_mins(1));
 /// Time after which a backup is ended if its shard has no primary, so that it delays no repair.
@@ -125,12 +125,12 @@ impl TaskContext {
     pub async fn find(self, order: Order) {
         // The cache may show an earlier attempt, and a look at that would end the current one.
         let Ok(Some(record)) = self.records.read(&order.reference, &order.uid).await else {
-            return sleep(LOOK_INTERVAL).await;
+            return sleep(LOOK_INTERVALS.0).await;
         };
         let mut parts = record.status.iter().flat_map(|status| &status.shards);
         match parts.find(|part| self.key.is_of(part) && !part::has_ended(part)) {
             Some(part) => self.follow(&order, part).await,
-            None => sleep(LOOK_INTERVAL).await,
+            None => sleep(LOOK_INTERVALS.0).await,
         }
     }
 
@@ -142,7 +142,7 @@ impl TaskContext {
         // Each pooler runs several programs for its status, which slows the copy. So a running one needs no new roles.
         let mut known: Option<Roles> = None;
         loop {
-            sleep(LOOK_INTERVAL).await;
+            sleep((clock.moment().since(began) / 5).clamp(LOOK_INTERVALS.0, LOOK_INTERVALS.1)).await;
             let recent = known.take().filter(|_| clock.moment().since(led) < POLL_INTERVAL);
             let is_fresh = recent.is_none();
             let roles = match recent {
