@@ -6,6 +6,7 @@
 
 mod eviction;
 mod limits;
+mod proxy;
 mod server_clock;
 #[cfg(test)]
 mod tests;
@@ -115,7 +116,10 @@ impl Clients {
 /// they are those of the current one, and inside a pod those of its ServiceAccount.
 pub async fn read(path: Option<&Path>, context: Option<&str>) -> anyhow::Result<Config> {
     let kubeconfig = match (path, context) {
-        (None, None) => return Config::infer().await.context("no kubeconfig and not in a cluster"),
+        (None, None) => match Kubeconfig::read() {
+            Ok(kubeconfig) if kubeconfig.current_context.is_some() => kubeconfig,
+            _ => return Config::infer().await.context("no kubeconfig and not in a cluster"),
+        },
         (None, Some(_)) => Kubeconfig::read().context("kubeconfig")?,
         (Some(path), _) => Kubeconfig::read_from(path).with_context(|| path.display().to_string())?,
     };
@@ -124,7 +128,21 @@ pub async fn read(path: Option<&Path>, context: Option<&str>) -> anyhow::Result<
     }
     let options = KubeConfigOptions { context: context.map(str::to_owned), ..KubeConfigOptions::default() };
     let file = || path.map_or_else(|| "kubeconfig".to_owned(), |path| path.display().to_string());
-    Config::from_custom_kubeconfig(kubeconfig, &options).await.with_context(file)
+    let written = written_proxy(&kubeconfig, context).cloned();
+    let mut config = Config::from_custom_kubeconfig(kubeconfig, &options).await.with_context(file)?;
+    config.proxy_url =
+        proxy::choose(&config.cluster_url, written.as_deref(), |name| std::env::var(name).ok()).context(
+            "the address of the proxy is not a URL; correct HTTPS_PROXY, or proxy-url of the kubeconfig",
+        )?;
+    Ok(config)
+}
+
+/// The `proxy-url` of a context's cluster.
+fn written_proxy<'k>(kubeconfig: &'k Kubeconfig, context: Option<&str>) -> Option<&'k String> {
+    let name = context.or(kubeconfig.current_context.as_deref())?;
+    let context = kubeconfig.contexts.iter().find(|context| context.name == name)?.context.as_ref()?;
+    let cluster = kubeconfig.clusters.iter().find(|cluster| cluster.name == context.cluster)?;
+    cluster.cluster.as_ref()?.proxy_url.as_ref()
 }
 
 fn check_context(name: &str, kubeconfig: &Kubeconfig) -> anyhow::Result<()> {
