@@ -1,7 +1,7 @@
 //! A client of etcd with the few operations that records need.
 
 use std::sync::OnceLock;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use multigres_crds::address;
 use prost::Message;
@@ -18,7 +18,7 @@ use super::proto::etcd::{
     MemberRemoveResponse, PutRequest, RangeRequest, RangeResponse, RequestOp, StatusRequest, StatusResponse,
     TxnRequest, TxnResponse,
 };
-use super::rpc::{BOUND, GrpcPeer};
+use super::rpc::{BOUND, CONNECT_ATTEMPT, GrpcPeer};
 
 /// An etcd with one or more endpoints, for one operation. It connects with the first call.
 #[derive(Debug)]
@@ -132,13 +132,36 @@ impl Etcd {
         for (left, index) in (1..=candidates.len()).rev().zip(candidates) {
             let share =
                 deadline.saturating_duration_since(Instant::now()) / u32::try_from(left).unwrap_or(u32::MAX);
-            result = self.endpoints[index].call(method, request.clone(), share).await;
+            result = call_with_attempts(&self.endpoints[index], method, &request, share).await;
             if !matches!(result, Err(Error::Unreachable { .. })) {
                 self.answering.get_or_init(|| index);
                 break;
             }
         }
         result
+    }
+}
+
+/// Calls an endpoint, and connects again while attempts to connect get no answer. No request is sent twice.
+async fn call_with_attempts<Q, A>(
+    endpoint: &GrpcPeer,
+    method: &'static str,
+    request: &Q,
+    bound: Duration,
+) -> Result<A, Error>
+where
+    Q: Message + Clone + 'static,
+    A: Message + Default + 'static,
+{
+    let deadline = Instant::now() + bound;
+    loop {
+        let began = Instant::now();
+        let result = endpoint.call(method, request.clone(), deadline.saturating_duration_since(began)).await;
+        let is_unanswered = matches!(result, Err(Error::Unreachable { sent: false, .. }))
+            && began.elapsed() >= CONNECT_ATTEMPT;
+        if !is_unanswered || Instant::now() + CONNECT_ATTEMPT > deadline {
+            return result;
+        }
     }
 }
 

@@ -21,6 +21,10 @@ use super::credentials::{ClientCredentials, ComponentTls};
 /// connect within this time.
 pub const BOUND: Duration = Duration::from_secs(3);
 
+/// Time limit of one attempt to connect to an endpoint. A Service leads to the pods of a dead node for a minute, so a
+/// further attempt may reach another pod.
+pub const CONNECT_ATTEMPT: Duration = Duration::from_millis(700);
+
 /// Interval and number of keepalive probes, by which a long call detects that its server is gone.
 const KEEPALIVE: (Duration, u32) = (Duration::from_secs(15), 4);
 /// Longest error message, which is sent in headers. It may contain the whole output of a program.
@@ -36,7 +40,7 @@ pub struct GrpcPeer {
 impl GrpcPeer {
     /// The server at an endpoint. Uses TLS if there are credentials.
     pub fn new(endpoint: &Endpoint, credentials: Option<&ClientCredentials>) -> Result<Self, Error> {
-        Self::with(endpoint, credentials.map(|credentials| tls(credentials, &endpoint.host)))
+        Self::with(endpoint, CONNECT_ATTEMPT, credentials.map(|credentials| tls(credentials, &endpoint.host)))
     }
 
     /// The server in the pod of a component. With credentials, it must have the name that all components
@@ -54,18 +58,19 @@ impl GrpcPeer {
         let endpoint = Endpoint { host: ip.to_string(), port: port.into() };
         Self::with(
             &endpoint,
+            BOUND,
             components.map(|components| tls(&components.credentials, &components.server_name)),
         )
     }
 
-    fn with(endpoint: &Endpoint, tls: Option<ClientTlsConfig>) -> Result<Self, Error> {
+    fn with(endpoint: &Endpoint, connect: Duration, tls: Option<ClientTlsConfig>) -> Result<Self, Error> {
         let address = endpoint.to_string();
         let invalid = |error: transport::Error| Error::Invalid { what: address.clone(), why: causes(&error) };
         let scheme = if tls.is_some() { "https" } else { "http" };
         let (interval, probes) = KEEPALIVE;
         let mut server = transport::Endpoint::from_shared(format!("{scheme}://{address}"))
             .map_err(invalid)?
-            .connect_timeout(BOUND)
+            .connect_timeout(connect)
             .tcp_keepalive(Some(interval))
             .tcp_keepalive_interval(Some(interval))
             .tcp_keepalive_retries(Some(probes))
