@@ -114,6 +114,21 @@ impl Roles {
         self.members.get(pod).is_some_and(|member| member.in_cohort)
     }
 
+    /// The entry of `unseen` for the pooler of a pod.
+    pub fn unseen_pooler(pod: &str) -> String {
+        format!("pooler {pod}")
+    }
+
+    /// True if the pooler of a pod did not answer.
+    pub fn is_silent(&self, pod: &str) -> bool {
+        self.unseen.contains(&Self::unseen_pooler(pod))
+    }
+
+    /// True if all topologies have answered, although some poolers may not have.
+    pub fn has_all_records(&self) -> bool {
+        self.unseen.len() == self.members.keys().filter(|pod| self.is_silent(pod)).count()
+    }
+
     /// True if a pooler is known, even if it does not answer.
     pub fn has_poolers(&self) -> bool {
         !(self.members.is_empty() && self.unseen.is_empty())

@@ -217,7 +217,7 @@ pub fn roles(
     let missing = poolers.iter().filter(|observed| observed.is_missing() && !is_former(observed));
     // A reader cannot lead, so its silence leaves no doubt about the roles.
     let missing = missing.filter(|observed| !observed.record.is_reader());
-    let missing = missing.map(|observed| format!("pooler {}", observed.record.pod()));
+    let missing = missing.map(|observed| Roles::unseen_pooler(observed.record.pod()));
     let mut unseen: Vec<String> = unseen.into_iter().chain(missing).collect();
     unseen.sort();
 

@@ -77,6 +77,8 @@ struct Absence {
     begun: Moment,
     /// Moment since which the instance has neither streamed nor replayed more WAL.
     since: Moment,
+    /// Moment of the last observation, if its pooler did not answer then.
+    silent: Option<Moment>,
     /// The last known position up to which it has replayed WAL.
     replayed: String,
     /// Moment since which its pooler has been locked up.
@@ -90,6 +92,15 @@ struct Absence {
 }
 
 impl Absence {
+    /// Leaves out the time in which the pooler did not answer. After an outage of its node, an instance needs as long to
+    /// follow as after any other start.
+    fn note_answer(&mut self, is_silent: bool, now: Moment) {
+        if let Some(silent) = self.silent {
+            self.since = Moment(self.since.0 + now.since(silent));
+        }
+        self.silent = is_silent.then_some(now);
+    }
+
     /// Stores how far the instance has replayed WAL. After a long absence, it replays the archive before it
     /// streams, and is not lost in the meantime.
     fn note_progress(&mut self, replayed: &str, now: Moment) {
@@ -171,6 +182,7 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
     for (pod, member) in not_following(shard) {
         let new = || Absence { begun: now, since: now, ..Absence::default() };
         let absence = losses.absences.entry(pod.uid.clone()).or_insert_with(new);
+        absence.note_answer(shard.roles.is_silent(&pod.name), now);
         absence.note_progress(&member.replayed, now);
         absence.locked_up = member.is_locked_up.then(|| absence.locked_up.unwrap_or(now));
         absence.stopped = member.stopped.then(|| absence.stopped.unwrap_or(now));

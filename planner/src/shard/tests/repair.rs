@@ -94,6 +94,14 @@ fn an_instance_is_lost_after_not_following_without_interruption() {
 }
 
 #[test]
+fn the_outage_of_its_node_does_not_count_against_an_instance() {
+    let mut passes = lost(|shard| shard.roles.unseen.push(Roles::unseen_pooler("a-0")));
+    assert_eq!(passes.during(0..100), "");
+    passes.shard.roles.unseen.clear();
+    assert_eq!(passes.during(100..170), "160: rewind a-0");
+}
+
+#[test]
 fn an_instance_that_replays_the_archive_is_not_lost() {
     const HOURS: u64 = 6 * 60;
     let at = |passes: &mut Passes, minute: u64, replayed: u64| {
