@@ -8,8 +8,10 @@ pub const ETCD_IMAGE: &str = "gcr.io/etcd-development/etcd:v3.6.6";
 pub const MULTIGRES_IMAGE: &str = "ghcr.io/multigres/multigres:v0.1.0";
 /// Image with PostgreSQL, pgBackRest and pgctld. The last two also run in PostgreSQL images that lack them.
 pub const POSTGRES_IMAGE: &str = "ghcr.io/multigres/pgctld:v0.1.0";
-/// Image of the Prometheus exporter.
+/// Image of the Prometheus exporter in a stored cluster that names none.
 pub const POSTGRES_EXPORTER_IMAGE: &str = "quay.io/prometheuscommunity/postgres-exporter:v0.15.0";
+/// Image of the Prometheus exporter that is stored in a new cluster. It knows PostgreSQL 17.
+pub const NEW_POSTGRES_EXPORTER_IMAGE: &str = "quay.io/prometheuscommunity/postgres-exporter:v0.19.0";
 
 /// Namespace of the operator.
 pub const OPERATOR_NAMESPACE: &str = "multigres-system";
@@ -20,6 +22,8 @@ pub const ETCD_REPLICAS: i32 = 3;
 pub const ADMIN_REPLICAS: i32 = 1;
 /// Number of orchestrators in each cell.
 pub const ORCH_REPLICAS: i32 = 1;
+/// Number of orchestrators in the only cell of a cluster: one must outlive the primary's node.
+pub const SINGLE_CELL_ORCH_REPLICAS: i32 = 2;
 /// Number of gateways in each cell.
 pub const GATEWAY_REPLICAS: i32 = 2;
 /// Number of instances of a pool.

@@ -24,10 +24,11 @@ pub use backups::{
     default_backup_volume,
 };
 pub use children::{
-    children, children_without_shards, is_managed, section_is_managed, shards, topology_is_managed,
+    children, children_without_shards, is_managed, orchestrators_per_cell, section_is_managed, shards,
+    topology_is_managed,
 };
 pub use collection::{ChildType, Children, Collected};
-pub use gateway::{claims_an_address, gateway, reads_port};
+pub use gateway::{claims_an_address, gateway, gateways_have_budget, reads_port};
 pub use images::{image_name, image_tag, pgctld_image, pooler_image, postgres_image};
 pub use objects::{ObjectOrigin, each_child, each_object};
 pub use parameters::{

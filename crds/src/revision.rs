@@ -74,6 +74,18 @@ pub enum Feature {
     MovableRepository,
     /// PostgreSQL's log is outside of its data, has a size limit, and is copied to the log of its container.
     ContainerLog,
+    /// A cluster with one cell has two orchestrators by default.
+    SpareOrchestrator,
+    /// Gateways and orchestrators have disruption budgets.
+    StatelessBudgets,
+    /// The orchestrators of all cells avoid each other's nodes, and so do the new gateways of a rollout.
+    WideSpread,
+    /// The instances of a shard run on one node if only one can mount its backup volume.
+    SharedNode,
+    /// Service meshes leave the pods alone.
+    NoMesh,
+    /// The PostgreSQL exporter requests CPU and memory by default.
+    ExporterRequests,
 }
 
 impl Feature {
@@ -100,7 +112,13 @@ impl Feature {
             | Self::BucketKeyReload
             | Self::VerifiedBuckets
             | Self::MovableRepository
-            | Self::ContainerLog => REVISION_6,
+            | Self::ContainerLog
+            | Self::SpareOrchestrator
+            | Self::StatelessBudgets
+            | Self::WideSpread
+            | Self::SharedNode
+            | Self::NoMesh
+            | Self::ExporterRequests => REVISION_6,
         }
     }
 

@@ -4,15 +4,15 @@ use k8s_openapi::api::core::v1::{Container, Service, ServiceSpec};
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_crds::labels::Labels;
-use multigres_crds::resolve::reads_port;
+use multigres_crds::resolve::{gateways_have_budget, reads_port};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec, ServiceType};
 use multigres_crds::{defaults, names};
 
 use super::container::{ComponentContainer, port, with_read_only_root};
-use super::object::{deployment, metadata, service, service_port, unless_empty};
+use super::object::{deployment, metadata, one_may_be_missing, service, service_port, unless_empty};
 use super::observability::with_metrics;
-use super::pod::{Pod, annotate, renewed};
+use super::pod::{Pod, annotate, renewed, spread_each_template};
 use super::ports::{GATEWAY_GRPC, GATEWAY_HTTP, GATEWAY_POSTGRES, GATEWAY_REPLICA};
 use super::{Build, Environment, Manifest, internal_tls, network_policy, pre_stop, topology, volume};
 
@@ -42,6 +42,9 @@ impl Build for MultiCell {
         {
             *grace += i64::from(drain_seconds(spec));
         }
+        if spec.pods.has(Feature::WideSpread) {
+            spread_each_template(template.spec.get_or_insert_default());
+        }
         let certificate = self.status.as_ref().and_then(|status| status.certificate.as_ref());
         annotate(&mut template, renewed::CERTIFICATE, certificate.and_then(|secret| secret.renewed.as_ref()));
         let certificate = self.status.as_ref().and_then(|status| status.internal_certificate.as_ref());
@@ -56,8 +59,20 @@ impl Build for MultiCell {
             env,
             client_ports(spec),
         );
+        let budget =
+            gateways_have_budget(spec.pods.workload_revision, spec.placement.as_deref()).then(|| {
+                Manifest::new(&one_may_be_missing(
+                    metadata.clone(),
+                    labels.selector(),
+                    spec.multi_gateway.replicas,
+                ))
+            });
         let service = gateway_service(self, metadata, &labels);
-        policy.into_iter().chain([Manifest::new(&service), Manifest::new(&deployment)]).collect()
+        policy
+            .into_iter()
+            .chain(budget)
+            .chain([Manifest::new(&service), Manifest::new(&deployment)])
+            .collect()
     }
 }
 

@@ -7,7 +7,7 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiOrch, MultiOrchSpec, OrchCell};
 
 use super::container::{ComponentContainer, with_read_only_root};
-use super::object::{metadata, selector};
+use super::object::{budget, metadata, selector};
 use super::observability::with_metrics;
 use super::pod::Pod;
 use super::ports::{ORCH_GRPC, ORCH_HTTP};
@@ -15,18 +15,16 @@ use super::{Build, Environment, Manifest, internal_tls, network_policy, topology
 
 impl Build for MultiOrch {
     fn build(&self, env: &Environment) -> Vec<Manifest> {
-        let sets = self.spec.cells.iter().map(|cell| Manifest::new(&stateful_set(self, cell)));
-        policy(self, env).into_iter().chain(sets).collect()
+        let spec = &self.spec;
+        let labels = spec.labels();
+        let metadata = metadata(spec.name(), &self.namespace().unwrap_or_default(), labels.object());
+        let policy = network_policy::policy(metadata.clone(), &labels, &spec.cluster, &spec.pods, env);
+        // One orchestrator of any cell suffices. The only one must not block a drain.
+        let pods: i32 = spec.cells.iter().map(|cell| replicas(spec, &cell.name)).sum();
+        let budget = || Manifest::new(&budget(metadata, labels.selector(), (pods > 1).into()));
+        let sets = spec.cells.iter().map(|cell| Manifest::new(&stateful_set(self, cell)));
+        policy.into_iter().chain(spec.pods.has(Feature::StatelessBudgets).then(budget)).chain(sets).collect()
     }
-}
-
-/// One NetworkPolicy for the orchestrators of all cells.
-fn policy(orch: &MultiOrch, env: &Environment) -> Option<Manifest> {
-    let spec = &orch.spec;
-    let labels = spec.labels();
-    let namespace = orch.namespace().unwrap_or_default();
-    let metadata = metadata(spec.name(), &namespace, labels.object());
-    network_policy::policy(metadata, &labels, &spec.cluster, &spec.pods, env)
 }
 
 /// A StatefulSet, because its pods keep their names: a restarted orchestrator resumes the initialization of a shard
@@ -104,7 +102,7 @@ fn pod<'a>(orch: &'a MultiOrch, cell: &'a OrchCell, labels: &'a Labels) -> Pod<'
         internal_tls::server_and_client(multiorch.container(), &spec.pods, &spec.cluster, &namespace);
     Pod {
         labels,
-        spread: labels.selector(),
+        spread: if spec.pods.has(Feature::WideSpread) { spec.labels().selector() } else { labels.selector() },
         settings: &spec.pods,
         placement: cell.placement.as_deref(),
         custom_labels: &spec.pod_labels,

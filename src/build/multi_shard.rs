@@ -8,12 +8,12 @@ use kube::api::ObjectMeta;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, MultiShardStatus, ShardPool};
+use multigres_crds::v1alpha1::{AccessMode, MultiShard, MultiShardSpec, MultiShardStatus, ShardPool};
 
 use super::object::{
     headless_service, metadata, one_may_be_missing, selector, service, service_port, with_not_ready_pods,
 };
-use super::pod::{annotate, renewed};
+use super::pod::{annotate, keep_together, renewed};
 use super::pooler::{self, Pooler};
 use super::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
 use super::{
@@ -73,6 +73,22 @@ fn ports(shard: &MultiShardSpec) -> Vec<ServicePort> {
     let ports = [("http", POOLER_HTTP), ("grpc", POOLER_GRPC), ("postgres", POSTGRES)];
     let backups = shard.is_backed_up_by_standbys().then_some(("pgbackrest", PGBACKREST));
     ports.into_iter().chain(backups).map(|(name, port)| service_port(name, port, port)).collect()
+}
+
+/// True if the instances must run on one node, because only one can mount the backup volume. The scheduler does not know
+/// this of a network disk. Pools whose placements may keep them apart are left to these.
+fn shares_a_node(shard: &MultiShardSpec) -> bool {
+    let Some(filesystem) = &shard.backup.filesystem else { return false };
+    let placement = |pool: &ShardPool| pool.placement.as_deref().cloned().unwrap_or_default();
+    let first = shard.pools.first().map(placement).unwrap_or_default();
+    let may_share = |pool: &ShardPool| {
+        let own = placement(pool);
+        (&own.zone, &own.node_selector, &own.affinity) == (&first.zone, &first.node_selector, &first.affinity)
+            && own.affinity.is_none_or(|affinity| affinity.pod_anti_affinity.is_none())
+    };
+    shard.pods.has(Feature::SharedNode)
+        && !filesystem.volume_claim_template.access_modes.contains(&AccessMode::ReadWriteMany)
+        && shard.pools.iter().all(may_share)
 }
 
 struct ShardBuilder<'a> {
@@ -183,6 +199,9 @@ impl<'a> PoolBuilder<'a> {
             env,
         };
         let mut template = pooler.template();
+        if shares_a_node(shard) {
+            keep_together(template.spec.get_or_insert_default(), self.shard.labels.selector());
+        }
         if let Some(status) = self.shard.status {
             let bucket =
                 status.bucket_credentials.as_ref().filter(|_| !shard.pods.has(Feature::BucketKeyReload));

@@ -75,12 +75,17 @@ pub fn service_port(name: &str, port: i32, target: i32) -> ServicePort {
 }
 
 /// A disruption budget that allows one of `pods` to be missing.
+pub fn one_may_be_missing(metadata: ObjectMeta, labels: StringMap, pods: i32) -> PodDisruptionBudget {
+    budget(metadata, labels, pods - 1)
+}
+
+/// A disruption budget that keeps this number of pods.
 ///
 /// It uses `minAvailable`. `maxUnavailable` counts only existing pods, so another eviction would be allowed while a
 /// pod is missing or the StatefulSet is being recreated.
-pub fn one_may_be_missing(metadata: ObjectMeta, labels: StringMap, pods: i32) -> PodDisruptionBudget {
+pub fn budget(metadata: ObjectMeta, labels: StringMap, kept: i32) -> PodDisruptionBudget {
     let spec = PodDisruptionBudgetSpec {
-        min_available: Some(IntOrString::Int((pods - 1).max(0))),
+        min_available: Some(IntOrString::Int(kept.max(0))),
         selector: Some(selector(labels)),
         unhealthy_pod_eviction_policy: Some("AlwaysAllow".to_owned()),
         ..PodDisruptionBudgetSpec::default()

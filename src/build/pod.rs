@@ -1,11 +1,12 @@
 //! The parts that all pods have in common.
 
 use k8s_openapi::api::core::v1::{
-    Container, LocalObjectReference, PodSecurityContext, PodSpec, PodTemplateSpec, SeccompProfile,
-    TopologySpreadConstraint, Volume,
+    Container, LocalObjectReference, PodAffinityTerm, PodSecurityContext, PodSpec, PodTemplateSpec,
+    SeccompProfile, TopologySpreadConstraint, Volume,
 };
 use kube::api::ObjectMeta;
 use multigres_crds::labels::Labels;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{ImagePullPolicy, Placement, PodSettings, StringMap};
 
 use super::object::{selector, unless_empty};
@@ -22,6 +23,8 @@ pub mod renewed {
     pub const INTERNAL: &str = "multigres.com/internal-certificate";
     /// Password of the superuser.
     pub const PASSWORD: &str = "multigres.com/password-version";
+    /// Not a Secret: the topology, in which pods register only when they start.
+    pub const TOPOLOGY: &str = "multigres.com/topology-lost-at";
     /// Credentials of the bucket with the backups.
     pub const BUCKET: &str = "multigres.com/bucket-credentials";
 }
@@ -34,11 +37,20 @@ pub fn annotate(template: &mut PodTemplateSpec, name: &str, value: Option<&Strin
     }
 }
 
+/// The label that tells nodes apart.
+const NODE: &str = "kubernetes.io/hostname";
+
 /// The user `postgres` of the images. initdb needs a user with a name, and pgctld and multipooler must run as the
 /// same one.
 const USER: i64 = 999;
 /// Enough time for a component to drain, and for a pooler to shut down PostgreSQL.
 const TERMINATION_GRACE_SECONDS: i64 = 60;
+
+/// Labels that keep a pod out of Istio, with sidecars or without.
+const NO_ISTIO: [(&str, &str); 2] =
+    [("sidecar.istio.io/inject", "false"), ("istio.io/dataplane-mode", "none")];
+/// Annotation that keeps a pod out of Linkerd.
+const NO_LINKERD: (&str, &str) = ("linkerd.io/inject", "disabled");
 
 /// The pods of one workload.
 pub struct Pod<'a> {
@@ -75,11 +87,15 @@ impl Pod<'_> {
         if let Some(time) = &self.settings.restarted_at {
             annotations.insert(RESTARTED_AT.to_owned(), time.0.strftime("%Y-%m-%dT%H:%M:%SZ").to_string());
         }
-        ObjectMeta {
-            labels: Some(self.labels.pod(self.custom_labels)),
-            annotations: unless_empty(&annotations),
-            ..ObjectMeta::default()
+        let mut labels = self.labels.pod(self.custom_labels);
+        if self.settings.has(Feature::NoMesh) {
+            // A proxy takes the port of the admin server, and keeps Jobs from completing. The user's values win.
+            for (key, value) in NO_ISTIO {
+                labels.entry(key.to_owned()).or_insert_with(|| value.to_owned());
+            }
+            annotations.entry(NO_LINKERD.0.to_owned()).or_insert_with(|| NO_LINKERD.1.to_owned());
         }
+        ObjectMeta { labels: Some(labels), annotations: unless_empty(&annotations), ..ObjectMeta::default() }
     }
 
     fn spec(self) -> PodSpec {
@@ -127,10 +143,34 @@ fn spread_over_nodes(labels: StringMap) -> TopologySpreadConstraint {
     TopologySpreadConstraint {
         label_selector: Some(selector(labels)),
         max_skew: 1,
-        topology_key: "kubernetes.io/hostname".to_owned(),
+        topology_key: NODE.to_owned(),
         when_unsatisfiable: "ScheduleAnyway".to_owned(),
         ..TopologySpreadConstraint::default()
     }
+}
+
+/// Spreads the pods of each template of a Deployment on their own. Otherwise, the old pods of a rollout count too, and
+/// all new ones may get the same node.
+pub fn spread_each_template(pod: &mut PodSpec) {
+    for constraint in pod.topology_spread_constraints.iter_mut().flatten() {
+        constraint.match_label_keys = Some(vec!["pod-template-hash".to_owned()]);
+    }
+}
+
+/// Selects the nodes of the pods with these labels.
+pub fn beside(labels: StringMap) -> PodAffinityTerm {
+    PodAffinityTerm {
+        label_selector: Some(selector(labels)),
+        topology_key: NODE.to_owned(),
+        ..PodAffinityTerm::default()
+    }
+}
+
+/// Keeps the pods with these labels on one node, instead of spreading them.
+pub fn keep_together(pod: &mut PodSpec, labels: StringMap) {
+    pod.topology_spread_constraints = None;
+    let affinity = pod.affinity.get_or_insert_default().pod_affinity.get_or_insert_default();
+    affinity.required_during_scheduling_ignored_during_execution.get_or_insert_default().push(beside(labels));
 }
 
 fn place(spec: PodSpec, placement: Option<&Placement>) -> PodSpec {

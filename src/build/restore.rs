@@ -11,9 +11,7 @@ use k8s_openapi::api::batch::v1::{
     Job, JobSpec, PodFailurePolicy, PodFailurePolicyOnExitCodesRequirement,
     PodFailurePolicyOnPodConditionsPattern, PodFailurePolicyRule,
 };
-use k8s_openapi::api::core::v1::{
-    Container, PodAffinity, PodAffinityTerm, PodTemplateSpec, Volume, WeightedPodAffinityTerm,
-};
+use k8s_openapi::api::core::v1::{Container, PodAffinity, PodTemplateSpec, Volume, WeightedPodAffinityTerm};
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_crds::labels::{Component, Labels};
@@ -24,9 +22,9 @@ use multigres_planner::logins::settings_of_superuser;
 use sha2::{Digest, Sha256};
 
 use super::container::{container, env, literal};
-use super::object::{metadata, selector};
+use super::object::metadata;
 use super::parameters::CONFIGURATION_PATH;
-use super::pod::Pod;
+use super::pod::{Pod, beside};
 use super::pooler::{CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, POOLER_DIR};
 use super::repository::{Repository, SOURCE};
 use super::{Manifest, own_image, recovery, volume};
@@ -230,15 +228,10 @@ impl<'a> Work<'a> {
 
 /// Adds a preference for the node of the pods with these labels.
 fn prefer(affinity: &mut PodAffinity, labels: &StringMap) {
-    let term = PodAffinityTerm {
-        label_selector: Some(selector(labels.clone())),
-        topology_key: "kubernetes.io/hostname".to_owned(),
-        ..PodAffinityTerm::default()
-    };
     affinity
         .preferred_during_scheduling_ignored_during_execution
         .get_or_insert_default()
-        .push(WeightedPodAffinityTerm { pod_affinity_term: term, weight: 100 });
+        .push(WeightedPodAffinityTerm { pod_affinity_term: beside(labels.clone()), weight: 100 });
 }
 
 /// Rules for failed pods. A pod that was removed from its node does not count as a failure. If the script refuses,

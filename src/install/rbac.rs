@@ -163,7 +163,8 @@ fn namespaced_rules() -> Vec<Value> {
         // Delete the claim of a lost instance, if the user allows it (`replaceLostInstances`), and the temporary
         // claims of restores and drills.
         rule("", &["persistentvolumeclaims"], &["get", "list", "watch", "create", "patch", "delete"]),
-        rule("policy", &["poddisruptionbudgets"], KEEP),
+        // Gateways and orchestrators have budgets only with some settings.
+        rule("policy", &["poddisruptionbudgets"], KEEP_AND_PRUNE),
         // Restores and drills. The next Job replaces the last one.
         rule("batch", &["jobs"], &["get", "list", "watch", "create", "patch", "delete"]),
         // Policies are deleted when `networkPolicy.enabled` becomes false.

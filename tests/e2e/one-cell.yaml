@@ -1,10 +1,9 @@
-# A cluster in one cell, with the defaults except for its second orchestrator.
+# A cluster in one cell, with the defaults.
 apiVersion: multigres.com/v1alpha1
 kind: MultigresCluster
 metadata: {name: shop, namespace: shop}
 spec:
   globalTopoServer: {rootPath: /multigres/shop}
-  orchestrator: {spec: {replicas: 2}}
   cells:
     templates:
     - name: zone-a

@@ -272,7 +272,7 @@ async fn commands_know_the_shards_of_a_database() {
     let object: Value = serde_json::from_str(&person.must(&["status", "small", "-o", "json"])).unwrap();
     let shard = &object["databases"][1]["shards"][1];
     assert_eq!(shard["address"]["secret"], "small-orders-big-80-inf-connection", "{object:#}");
-    for (pods, expected) in [("instances", 2), ("gateways", 1), ("orchestrators", 1)] {
+    for (pods, expected) in [("instances", 2), ("gateways", 1), ("orchestrators", 2)] {
         assert_eq!(shard[pods].as_array().unwrap().len(), expected, "{shard:#}");
     }
 

@@ -123,7 +123,9 @@ fn databases(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
         additions.set(&camel, image(old, &camel, lower));
     }
     let exporter = path("postgresExporter");
-    additions.set(&exporter, image(old, &exporter, defaults::POSTGRES_EXPORTER_IMAGE));
+    let default =
+        if old.is_null() { defaults::NEW_POSTGRES_EXPORTER_IMAGE } else { defaults::POSTGRES_EXPORTER_IMAGE };
+    additions.set(&exporter, image(old, &exporter, default));
     // Only new databases get `sizing`, because existing ones would restart.
     let sizing = ["databases", "postgresql", "sizing"];
     if let Some(sized) = if is_map(old, "databases") { before(old, &sizing) } else { Some("Auto") } {

@@ -12,6 +12,7 @@ use super::topology::{CellEtcd, cell_etcds, cell_root, global_topology, internal
 use super::units::{UnitSource, in_root, is_own_root_empty, own_databases, reader_cells, units};
 use crate::kind::ChildKind;
 use crate::labels::{Component, Labels};
+use crate::revision::Feature;
 use crate::v1alpha1::*;
 use crate::{address, defaults, names, revision};
 
@@ -70,6 +71,14 @@ pub fn section_is_managed(spec: &MultigresClusterSpec, kind: ChildKind) -> bool 
 /// True if a section with this value of `managed` is managed, which is the default.
 pub fn is_managed(flag: Option<bool>) -> bool {
     flag.unwrap_or(true)
+}
+
+/// Number of orchestrators of a topology root in each cell.
+pub fn orchestrators_per_cell(spec: &MultigresClusterSpec) -> i32 {
+    let written = spec.orchestrator.as_ref().and_then(|section| section.spec.as_ref()?.replicas);
+    let has_spare =
+        spec.cells.templates.len() == 1 && Feature::SpareOrchestrator.is_in(spec.workload_revision);
+    written.unwrap_or(if has_spare { defaults::SINGLE_CELL_ORCH_REPLICAS } else { defaults::ORCH_REPLICAS })
 }
 
 /// A cluster, and the values that all of its children share.
@@ -175,7 +184,7 @@ impl<'a> ChildResolver<'a> {
             unit: unit.map(|source| Box::new(source.unit.clone())),
             global_topology: in_root(&self.global_topology, names.as_ref()),
             image: template.image.clone().unwrap_or_else(|| defaults::MULTIGRES_IMAGE.to_owned()),
-            replicas: template.replicas.unwrap_or(defaults::ORCH_REPLICAS),
+            replicas: orchestrators_per_cell(self.spec),
             // Include unmanaged cells: the operator does not manage them, but they still need an orchestrator.
             cells: self.spec.cells.templates.iter().map(cell).collect(),
             // The final value. During the startup of a cluster, its controller sets the field.

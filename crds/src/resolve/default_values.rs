@@ -18,6 +18,11 @@ pub fn small_resources() -> ResourceRequirements {
     requests("100m", "128Mi")
 }
 
+/// Resources of the PostgreSQL exporter.
+pub fn exporter_resources() -> ResourceRequirements {
+    requests("10m", "32Mi")
+}
+
 /// Resources of PostgreSQL.
 pub fn postgres_resources() -> ResourceRequirements {
     requests("250m", "512Mi")

@@ -3,7 +3,7 @@
 use super::default_values;
 use crate::revision::{FIRST, Feature};
 use crate::v1alpha1::{
-    CellTemplate, DatabaseTemplateSpec, Gateway, GatewayService, MultigresClusterSpec, ServiceType,
+    CellTemplate, DatabaseTemplateSpec, Gateway, GatewayService, MultigresClusterSpec, Placement, ServiceType,
 };
 use crate::{defaults, range};
 
@@ -95,6 +95,12 @@ pub fn reads_port(service: &GatewayService) -> Option<i32> {
     let is_taken = service.port == Some(defaults::GATEWAY_READS_PORT);
     let port = if is_taken { defaults::GATEWAY_SERVICE_PORT } else { defaults::GATEWAY_READS_PORT };
     (service.reads == Some(true)).then_some(port)
+}
+
+/// True if the gateways of a cell have a disruption budget. Those in a given zone have none: it may have only one node,
+/// whose drain would then wait forever.
+pub fn gateways_have_budget(revision: Option<i32>, placement: Option<&Placement>) -> bool {
+    Feature::StatelessBudgets.is_in(revision) && placement.is_none_or(|placement| placement.zone.is_none())
 }
 
 #[cfg(test)]

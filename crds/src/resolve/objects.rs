@@ -4,13 +4,14 @@
 
 use super::backups::backup_location;
 use super::children::section_is_managed;
+use super::gateway::gateways_have_budget;
 use super::pools::{TableGroupSource, key_ranges, table_groups};
 use super::topology::{cell_etcds, internal_tls};
 use super::units::{default_database, has_default_shard, is_unit};
 use crate::kind::ChildKind;
 use crate::names;
 use crate::revision::Feature;
-use crate::v1alpha1::{DatabaseRole, DatabaseTemplate, MultigresCluster, MultigresClusterSpec};
+use crate::v1alpha1::{CellTemplate, DatabaseRole, DatabaseTemplate, MultigresCluster, MultigresClusterSpec};
 
 /// The part of a cluster from which an object is derived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -61,23 +62,18 @@ pub fn each_object(cluster: &MultigresCluster, f: &mut dyn FnMut(ObjectOrigin, &
     }
     let orch = is_managed(ChildKind::MultiOrch);
     if orch {
-        own("MultiOrch", &names::orch(name));
-        if has_policies {
-            own("NetworkPolicy", &names::orch(name));
-        }
+        orch_kinds(spec).for_each(|kind| own(kind, &names::orch(name)));
     }
-    for (index, cell) in spec.cells.templates.iter().map(|template| template.name.as_str()).enumerate() {
+    for (index, template) in spec.cells.templates.iter().enumerate() {
+        let cell = template.name.as_str();
         let mut of_cell = |kind, name: &str| f(ObjectOrigin::Cell { cell: index }, kind, name);
         if orch {
             of_cell("StatefulSet", &names::multiorch(name, cell));
         }
         if is_managed(ChildKind::MultiCell) {
             of_cell("MultiCell", &names::cell(name, cell));
-            of_cell("Deployment", &names::multigateway(name, cell));
-            of_cell("Service", &names::multigateway(name, cell));
-            if has_policies {
-                of_cell("NetworkPolicy", &names::multigateway(name, cell));
-            }
+            let gateways = names::multigateway(name, cell);
+            gateway_kinds(spec, template).for_each(|kind| of_cell(kind, &gateways));
         }
     }
     for etcd in cell_etcds(spec).filter(|_| is_managed(ChildKind::MultiCell)) {
@@ -176,18 +172,30 @@ fn each_unit(
 
 /// The orchestrators and gateways of a unit.
 fn each_of_unit(unit: &names::Shard<'_>, spec: &MultigresClusterSpec, f: &mut dyn FnMut(&'static str, &str)) {
-    let cells = || spec.cells.templates.iter().map(|cell| cell.name.as_str());
-    let policy = spec.has_network_policies().then_some("NetworkPolicy");
+    let cells = || spec.cells.templates.iter();
     if section_is_managed(spec, ChildKind::MultiOrch) {
         let name = unit.orch();
-        ["MultiOrch"].into_iter().chain(policy).for_each(|kind| f(kind, &name));
-        cells().for_each(|cell| f("StatefulSet", &unit.multiorch(cell)));
+        orch_kinds(spec).for_each(|kind| f(kind, &name));
+        cells().for_each(|cell| f("StatefulSet", &unit.multiorch(&cell.name)));
     }
     for cell in cells().filter(|_| section_is_managed(spec, ChildKind::MultiCell)) {
-        f("MultiCell", &unit.cell(cell));
-        let name = unit.multigateway(cell);
-        ["Deployment", "Service"].into_iter().chain(policy).for_each(|kind| f(kind, &name));
+        f("MultiCell", &unit.cell(&cell.name));
+        let name = unit.multigateway(&cell.name);
+        gateway_kinds(spec, cell).for_each(|kind| f(kind, &name));
     }
+}
+
+/// The kinds of the objects that have the name of a MultiOrch.
+fn orch_kinds(spec: &MultigresClusterSpec) -> impl Iterator<Item = &'static str> {
+    let budget = Feature::StatelessBudgets.is_in(spec.workload_revision).then_some("PodDisruptionBudget");
+    ["MultiOrch"].into_iter().chain(spec.has_network_policies().then_some("NetworkPolicy")).chain(budget)
+}
+
+/// The kinds of the objects that have the name of a cell's gateways.
+fn gateway_kinds(spec: &MultigresClusterSpec, cell: &CellTemplate) -> impl Iterator<Item = &'static str> {
+    let has_budget = gateways_have_budget(spec.workload_revision, cell.spec.placement.as_deref());
+    let policy = spec.has_network_policies().then_some("NetworkPolicy");
+    ["Deployment", "Service"].into_iter().chain(policy).chain(has_budget.then_some("PodDisruptionBudget"))
 }
 
 fn each_of_database(

@@ -12,6 +12,7 @@ use super::placement::pool_placement;
 use super::pools::{PoolSource, TableGroupSource, key_ranges, table_groups};
 use super::units::{default_database, in_root, is_unit};
 use crate::labels::Labels;
+use crate::revision::Feature;
 use crate::v1alpha1::*;
 use crate::{defaults, names};
 
@@ -119,9 +120,10 @@ impl ChildResolver<'_> {
             .image
             .as_ref()
             .or_else(|| image(self.spec, database, |images| images.postgres_exporter.as_ref()));
+        let default = || self.pods.has(Feature::ExporterRequests).then(default_values::exporter_resources);
         Some(ResolvedContainer {
             image: image.cloned().unwrap_or_else(|| defaults::POSTGRES_EXPORTER_IMAGE.to_owned()),
-            resources: exporter.resources.clone().unwrap_or_default(),
+            resources: exporter.resources.clone().or_else(default).unwrap_or_default(),
         })
     }
 

@@ -48,7 +48,7 @@ pub struct DatabasesSection {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DatabaseImages {
-    /// Image with PostgreSQL: a Debian-based one such as `postgres:17.5`, or one that has pgBackRest and pgctld too.
+    /// Image with PostgreSQL: a Debian-based one such as `postgres:17.7`, or one that has pgBackRest and pgctld too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub postgres: Option<String>,
@@ -110,7 +110,7 @@ pub struct DatabaseTemplateSpec {
     #[schemars(length(max = 50))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub roles: Vec<DatabaseRole>,
-    /// Backups of this database. Their location cannot be changed.
+    /// Backups of this database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<Backup>,
     /// The backup from which the database is restored. Ignored once the database has data.
@@ -196,7 +196,7 @@ pub struct PostgresExporter {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// CPU and memory of the exporter.
+    /// CPU and memory of the exporter. Default: requests of 10m and 32Mi.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourceRequirements>,
 }

@@ -65,7 +65,7 @@ fn the_sample_gets_only_defaults_that_it_lacks() {
         "postgres": defaults::POSTGRES_IMAGE,
         "pgctld": defaults::POSTGRES_IMAGE,
         "multiPooler": defaults::MULTIGRES_IMAGE,
-        "postgresExporter": defaults::POSTGRES_EXPORTER_IMAGE,
+        "postgresExporter": defaults::NEW_POSTGRES_EXPORTER_IMAGE,
     });
     let revision = revision::NEWEST;
     let expected = json!({
@@ -266,7 +266,7 @@ fn defaults_are_added_per_section() {
             json!({"managed": false, "images": {"multipooler": "p:1", "postgres": ""}}),
             with_cells(json!({
                 "/spec/databases/images/pgctld": defaults::POSTGRES_IMAGE,
-                "/spec/databases/images/postgresExporter": defaults::POSTGRES_EXPORTER_IMAGE,
+                "/spec/databases/images/postgresExporter": defaults::NEW_POSTGRES_EXPORTER_IMAGE,
                 "/spec/databases/postgresql": {"sizing": "Auto"}
             })),
         ),
