@@ -224,6 +224,8 @@ fn metadata() -> ObjectMeta {
     ObjectMeta {
         name: Some(NAME.to_owned()),
         labels: Some(labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()),
+        // Otherwise AKS takes over the `namespaceSelector`, and the next server-side apply conflicts with it.
+        annotations: Some([("admissions.enforcer/disabled".to_owned(), "true".to_owned())].into()),
         ..ObjectMeta::default()
     }
 }
