@@ -60,7 +60,7 @@ pub enum EventReason {
     DeletionWaits,
     /// An object was deleted although its topology record could not be removed ([deletion](deletion.md)).
     TopologyRecordLeft,
-    /// A member of etcd that had lost its volume was removed.
+    /// A member of etcd was removed, because it had lost its volume or is no longer wanted.
     EtcdMemberRemoved,
     /// A new member of etcd was added, without a vote yet.
     EtcdMemberAdded,

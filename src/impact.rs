@@ -357,6 +357,9 @@ fn scaling(part: &Part, before: &Built, after: &Built, retention: RetentionPolic
     let unit = if part.shard().is_some() { "instances" } else { "pods" };
     let line = format!("{part}: {old} → {new} {unit}");
     match new.cmp(&old) {
+        std::cmp::Ordering::Less if before.volumes() > 0 && part.shard().is_none() => {
+            Some((Disruption::VolumesDeleted, format!("{line}; the volumes of removed members are deleted")))
+        }
         std::cmp::Ordering::Less if before.volumes() > 0 => Some((
             disruption(before.volumes(), retention.scaled(), Disruption::ScaledDown),
             format!("{line}; volumes are {}", retention_phrase(retention.scaled())),

@@ -1,4 +1,4 @@
-//! Replacement of members of a managed etcd that lost their volumes.
+//! The members of a managed etcd: their number, their rollouts, and the replacement of those that lost their volumes.
 //!
 //! A member that lost its data must not rejoin under its old identity: it would have forgotten its votes and the
 //! writes that it acknowledged, so the quorum could lose them. [`Bootstrap`] therefore keeps the member out until
@@ -7,9 +7,11 @@
 
 mod bootstrap;
 mod plan;
+mod rollout;
 
 pub use bootstrap::{Bootstrap, INITIAL_CLUSTER, INITIAL_CLUSTER_STATE};
 pub use plan::{MemberAction, MemberPlan, MemberStep, plan};
+pub use rollout::{MemberPod, with_rollout};
 
 /// Last message of an etcd that finds no data and is not in the member list.
 const FINDS_NO_DATA: &str = "couldn't find local name";

@@ -35,9 +35,9 @@ impl Build for TopoServer {
     }
 }
 
-/// The members of an etcd.
-pub fn peers(server: &TopoServer, env: &Environment) -> Vec<Peer> {
-    EtcdBuilder::of(server, env).peers()
+/// The members of an etcd with this number of pods.
+pub fn peers(server: &TopoServer, env: &Environment, pods: i32) -> Vec<Peer> {
+    EtcdBuilder::of(server, env).peers(pods)
 }
 
 /// The ConfigMap with the settings that members read at startup.
@@ -80,7 +80,8 @@ impl<'a> EtcdBuilder<'a> {
         manifests
             .splice(0..0, network_policy::policy(metadata, &self.labels, cluster, &self.spec.pods, self.env));
         if self.spec.replaces_members() {
-            manifests.push(Manifest::new(&self.settings(&Bootstrap::forming(&self.peers()))));
+            manifests
+                .push(Manifest::new(&self.settings(&Bootstrap::forming(&self.peers(self.spec.replicas)))));
         }
         manifests.push(Manifest::new(&self.stateful_set()));
         manifests
@@ -109,8 +110,9 @@ impl<'a> EtcdBuilder<'a> {
                 service_name: Some(self.names.peer()),
                 // A member becomes ready only with a quorum, which needs the other members.
                 pod_management_policy: Some("Parallel".to_owned()),
+                // The operator replaces the pods, because Kubernetes would do it while another member is down.
                 update_strategy: Some(StatefulSetUpdateStrategy {
-                    type_: Some("RollingUpdate".to_owned()),
+                    type_: Some("OnDelete".to_owned()),
                     rolling_update: None,
                 }),
                 template: self.template(),
@@ -190,7 +192,8 @@ impl<'a> EtcdBuilder<'a> {
         if self.spec.replaces_members() {
             args.push(token);
         } else {
-            let members = self.peers().into_iter().map(|peer| format!("{}={}", peer.name, peer.url));
+            let members =
+                self.peers(self.spec.replicas).into_iter().map(|peer| format!("{}={}", peer.name, peer.url));
             args.extend([
                 format!("--initial-cluster={}", members.collect::<Vec<_>>().join(",")),
                 token,
@@ -215,8 +218,8 @@ impl<'a> EtcdBuilder<'a> {
         (volume / NANOS / 2).clamp(0, LARGEST_QUOTA)
     }
 
-    fn peers(&self) -> Vec<Peer> {
-        let names = (0..self.spec.replicas).map(|ordinal| names::instance(&self.name(), ordinal));
+    fn peers(&self, pods: i32) -> Vec<Peer> {
+        let names = (0..pods).map(|ordinal| names::instance(&self.name(), ordinal));
         names.map(|name| Peer { url: self.url(&name, ETCD_PEER_PORT), name }).collect()
     }
 

@@ -1,19 +1,25 @@
-//! Managed etcds: observes the members, and replaces those that lost their volumes.
+//! Managed etcds: observes the members, changes them, and replaces their pods.
 
 mod observation;
 mod status;
 
-use k8s_openapi::api::core::v1::Pod;
-use kube::api::ApiResource;
+use std::ops::Range;
+
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
+use kube::api::{Api, ApiResource};
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{TopoServer, TopoServerStatus};
+use multigres_crds::names;
+use multigres_crds::v1alpha1::{TopoServer, TopoServerSpec, TopoServerStatus};
+use multigres_planner::Reason;
 use multigres_planner::etcd::{Bootstrap, MemberAction, MemberChange, quorum};
 
-use self::observation::{EtcdObservation, SeenPod, access, observe};
+use self::observation::{EtcdObservation, MOST_MEMBERS, access, observe};
 use super::child::{Child, Pass, Report, StatusParts, own_fields, topology};
 use super::context::Context;
-use crate::build;
+use crate::api_error;
+use crate::build::{self, Build};
+use crate::client::evict;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::{Survey, Trouble};
@@ -23,6 +29,10 @@ use crate::status::{Survey, Trouble};
 pub struct Findings {
     /// True if all members have started at least once.
     formed: bool,
+    /// Number of pods up to the last member with a vote, if it is known.
+    members: Option<i32>,
+    /// Number of ready members, also of those that are no longer wanted.
+    ready: i32,
     /// True if it still answers reads, but refuses the writes of the components.
     out_of_space: bool,
 }
@@ -33,13 +43,18 @@ impl Child for TopoServer {
 
     async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Findings, Report) {
         if self.spec.paused {
-            let formed = self.status.as_ref().is_some_and(|status| status.formed);
-            return (Findings { formed, out_of_space: false }, Report::default());
+            let TopoServerStatus { formed, members, .. } = self.status.clone().unwrap_or_default();
+            return (Findings { formed, members, ..Findings::default() }, Report::default());
         }
-        let peers = build::peers(self, &cx.environment);
-        let seen = observe(self, cx, &peers).await;
-        if self.spec.replaces_members() && self.spec.replicas > 1 && seen.formed {
+        let seen = observe(self, cx).await;
+        if seen.size != self.spec.replicas {
+            // A member keeps its pod until it is removed.
+            let spec = TopoServerSpec { replicas: seen.size, ..self.spec.clone() };
+            pass.wanted.manifests = Self { spec, ..self.clone() }.build(&cx.environment);
+        }
+        if self.spec.replaces_members() && seen.size > 1 && seen.formed {
             // The settings keep members without data out until they may join.
+            let peers = build::peers(self, &cx.environment, seen.size);
             let members = seen.state.as_ref().map(|state| state.members.as_slice());
             let settings = build::etcd_settings(self, &cx.environment, &Bootstrap::formed(&peers, members));
             for manifest in
@@ -50,20 +65,28 @@ impl Child for TopoServer {
         }
         pass.apply(self, cx).await;
         if !pass.has_failed() {
+            pass.result
+                .troubles
+                .extend(delete_removed_volumes(self, cx, &seen, seen.size..MOST_MEMBERS).await.err());
             pass.result.troubles.extend(execute_step(self, cx, &seen).await.err());
         }
         let out_of_space = seen.state.as_ref().is_some_and(|state| state.out_of_space);
-        (Findings { formed: seen.formed, out_of_space }, status::report(self, cx, &seen))
+        (
+            Findings { formed: seen.formed, members: seen.members, ready: seen.ready, out_of_space },
+            status::report(self, cx, &seen),
+        )
     }
 
     fn status_from(&self, survey: &Survey, findings: Findings, parts: StatusParts) -> Self::Status {
-        let members = usize::try_from(self.spec.replicas).unwrap_or_default();
-        let has_quorum = usize::try_from(survey.ready()).is_ok_and(|ready| ready >= quorum(members));
+        let members = usize::try_from(findings.members.unwrap_or(self.spec.replicas)).unwrap_or_default();
+        let has_quorum =
+            usize::try_from(survey.ready().max(findings.ready)).is_ok_and(|ready| ready >= quorum(members));
         TopoServerStatus {
             observed_generation: parts.observed_generation,
             conditions: parts.conditions,
             available: (has_quorum && !findings.out_of_space).into(),
             formed: findings.formed,
+            members: findings.members,
             ready_replicas: survey.ready(),
             internal_certificate: parts.internal_certificate,
             rollout: survey.rollout(None),
@@ -71,43 +94,87 @@ impl Child for TopoServer {
     }
 }
 
-/// Executes the next step of a replacement.
+/// Deletes the claims of removed members, whatever the retention policy says. etcd never accepts their data again, so
+/// a later member with the same name could not start.
+async fn delete_removed_volumes(
+    server: &TopoServer,
+    cx: &Context,
+    seen: &EtcdObservation,
+    ordinals: Range<i32>,
+) -> Result<(), Trouble> {
+    if !seen.manages_members {
+        return Ok(());
+    }
+    let resource = ApiResource::erase::<PersistentVolumeClaim>(&());
+    for (key, claim) in
+        cx.objects.labeled(server.namespace_str(), &resource.kind, &server.spec.labels().selector())
+    {
+        let is_of =
+            |ordinal| key.name == format!("data-{}", names::instance(server.spec.names().name(), ordinal));
+        if !claim.deleting && ordinals.clone().any(is_of) {
+            cx.applier.delete_identified(&resource, &key, &claim.uid).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Executes the next step of the plan.
 async fn execute_step(server: &TopoServer, cx: &Context, seen: &EtcdObservation) -> Result<(), Trouble> {
     let Some(step) = &seen.plan.step else { return Ok(()) };
     let namespace = server.namespace_str();
-    let etcd = access(cx, server, namespace).await?;
     let pod = &step.pod;
-    let (reason, note) = match &step.action {
-        MemberAction::Change(change) => {
+    let uid = seen.pods.iter().find(|seen| seen.peer.name == *pod).and_then(|seen| seen.uid.as_deref());
+    let delete = async |uid| {
+        let key = ObjectKey::new("Pod", namespace, pod);
+        cx.applier.delete_identified(&ApiResource::erase::<Pod>(&()), &key, uid).await
+    };
+    let (reason, note) = match (&step.action, uid) {
+        (MemberAction::Change(change), _) => {
+            let etcd = access(cx, server, namespace).await?;
             topology::written(cx.topology.change_members(&etcd, change).await)?;
             match change {
                 MemberChange::Remove(id) => {
-                    let note = format!("Member {id:x} of {pod} was removed from etcd: its volume is empty");
-                    (EventReason::EtcdMemberRemoved, note)
+                    let surplus = seen.surplus_ordinal(server, pod);
+                    // At once, because the member may be wanted again by the next pass.
+                    if let Some((ordinal, uid)) = surplus.zip(uid) {
+                        delete_removed_volumes(server, cx, seen, ordinal..ordinal + 1).await?;
+                        delete(uid).await?;
+                    }
+                    let why =
+                        if surplus.is_some() { "it is no longer wanted" } else { "its volume is empty" };
+                    (
+                        EventReason::EtcdMemberRemoved,
+                        format!("Member {id:x} of {pod} was removed from etcd: {why}"),
+                    )
                 }
                 MemberChange::AddLearner(_) => (
                     EventReason::EtcdMemberAdded,
                     format!("{pod} was added to etcd as a new member, without a vote yet"),
                 ),
-                MemberChange::Promote(_) => {
-                    (EventReason::EtcdMemberPromoted, format!("{pod} votes in etcd again"))
-                }
+                MemberChange::Promote(_) => (EventReason::EtcdMemberPromoted, format!("{pod} votes in etcd")),
             }
         }
-        MemberAction::Restart => {
-            restart(cx, namespace, seen.pods.iter().find(|seen| seen.peer.name == *pod)).await?;
+        (_, None) => return Ok(()),
+        (MemberAction::Restart, Some(uid)) => {
+            delete(uid).await?;
             (EventReason::PodDeleted, format!("Pod {pod} was deleted: its etcd may join now"))
+        }
+        (MemberAction::Renew, Some(uid)) => {
+            delete(uid).await?;
+            (EventReason::PodDeleted, format!("Pod {pod} was deleted: it is outdated and not ready"))
+        }
+        (MemberAction::Evict, Some(uid)) => {
+            match evict(&Api::namespaced(cx.client.clone(), namespace), pod, uid).await {
+                Ok(()) => (EventReason::PodEvicted, format!("Pod {pod} was evicted: it is outdated")),
+                Err(kube::Error::Api(status)) if [404, 409].contains(&status.code) => return Ok(()),
+                Err(error) => {
+                    let message = format!("pod {pod} cannot be evicted yet: {}", api_error::message(&error));
+                    return Err(Trouble::passing(Reason::AwaitingDisruptionBudget, message));
+                }
+            }
         }
     };
     tracing::info!(server = server.name_any(), note, "etcd");
     cx.events.normal(&server.object_ref(&()), reason, note).await;
     Ok(())
-}
-
-/// Deletes a pod that serves nothing, so that etcd starts again without the kubelet's back-off.
-async fn restart(cx: &Context, namespace: &str, pod: Option<&SeenPod>) -> Result<(), Trouble> {
-    let Some((pod, uid)) = pod.and_then(|pod| Some((pod, pod.uid.as_ref()?))) else { return Ok(()) };
-    let key = ObjectKey::new("Pod", namespace, &pod.peer.name);
-    let resource = ApiResource::erase::<Pod>(&());
-    cx.applier.delete_identified(&resource, &key, uid).await.map_err(Trouble::from)
 }

@@ -115,11 +115,6 @@ async fn the_crd_enforces_immutable_fields_without_admission() {
             "rootPath cannot be changed: the topology would be lost",
         ),
         (
-            |c| c["spec"]["globalTopoServer"]["managedSpec"]["replicas"] = json!(5),
-            "spec.globalTopoServer.managedSpec.replicas",
-            "replicas cannot be changed: changing etcd's membership is not implemented",
-        ),
-        (
             |c| group(c)["partitioning"]["shards"] = json!(2),
             "spec.databases.templates[1].spec.tableGroups[0].partitioning.shards",
             "shards cannot be changed: resharding is not implemented",
@@ -133,7 +128,6 @@ async fn the_crd_enforces_immutable_fields_without_admission() {
     let namespace = Installation::shared().await.namespace("ratchet-crd").await;
     let clusters = namespace.clusters();
     let mut cluster = sound();
-    cluster["spec"]["globalTopoServer"]["managedSpec"] = json!({"replicas": 3});
     clusters.create(&cluster).await.allowed();
     for (edit, field, _) in TWINS {
         let mut changed = cluster.clone();
@@ -155,7 +149,7 @@ async fn the_crd_enforces_immutable_fields_without_admission() {
     for (kind, field, value) in [
         (children::CELL, "cell", json!("b")),
         (children::SHARD, "durabilityPolicy", json!("MULTI_CELL_AT_LEAST_2")),
-        (children::ETCD, "replicas", json!(5)),
+        (children::ETCD, "cluster", json!("another")),
     ] {
         let (mut child, resource) = (children::sound(kind), namespace.resource(kind.1));
         resource.create(&child).await.allowed();

@@ -13,6 +13,7 @@ pub mod child_protection;
 mod conflicts;
 mod default_database;
 pub(crate) mod deletion_protection;
+mod etcd_members;
 mod etcd_version;
 mod forced_rollouts;
 mod ignored_settings;
@@ -131,7 +132,7 @@ pub const RULES: &[Rule] = &[
     statement_timeouts::C36,
     immutable::U01,
     topology_moves::U02,
-    immutable::U03,
+    etcd_members::U03,
     immutable::U04,
     volumes::U05,
     volumes::U06,

@@ -208,10 +208,9 @@ pub struct ManagedTopoServerSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Members of etcd: 1, 3, 5 or 7. Default: 3. Cannot be changed.
+    /// Members of etcd: 1, 3, 5 or 7. Default: 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 7), extend("enum" = [1, 3, 5, 7]))]
-    #[x_kube(validation = ("self == oldSelf", "replicas cannot be changed: changing etcd's membership is not implemented"))]
     pub replicas: Option<i32>,
     /// The volume of each member. Default: 10Gi, `ReadWriteOnce`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -443,10 +442,9 @@ pub struct ManagedCellTopoServer {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Members of etcd: 1, 3, 5 or 7. Default: 3. Cannot be changed.
+    /// Members of etcd: 1, 3, 5 or 7. Default: 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 7), extend("enum" = [1, 3, 5, 7]))]
-    #[x_kube(validation = ("self == oldSelf", "replicas cannot be changed: changing etcd's membership is not implemented"))]
     pub replicas: Option<i32>,
     /// The volume of each member. Default: 10Gi, `ReadWriteOnce`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -46,9 +46,8 @@ pub struct TopoServerSpec {
     /// Image of etcd.
     #[schemars(length(min = 1, max = 512))]
     pub image: String,
-    /// Members of etcd: 1, 3, 5 or 7. Cannot be changed.
+    /// Members of etcd: 1, 3, 5 or 7.
     #[schemars(range(min = 1, max = 7), extend("enum" = [1, 3, 5, 7]))]
-    #[x_kube(validation = ("self == oldSelf", "replicas cannot be changed: changing etcd's membership is not implemented"))]
     pub replicas: i32,
     /// The volume of each member.
     pub data_volume_claim_template: VolumeClaimTemplate,
@@ -121,6 +120,10 @@ pub struct TopoServerStatus {
     /// True once all members have started. From then on, a member whose volume is empty must be replaced.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub formed: bool,
+    /// Number of pods up to the last member with a vote, when etcd last answered. It follows `spec.replicas`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0))]
+    pub members: Option<i32>,
     /// Members that are ready.
     #[serde(default)]
     #[schemars(range(min = 0))]

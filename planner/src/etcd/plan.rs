@@ -1,4 +1,4 @@
-//! Plans the replacement of members.
+//! Plans which members are replaced, added and removed.
 
 use super::{EtcdMember, MemberChange, Peer, PodState, quorum};
 
@@ -18,6 +18,10 @@ pub enum MemberAction {
     Change(MemberChange),
     /// Delete the pod. Its etcd may join now, but the kubelet would restart it only after a back-off.
     Restart,
+    /// Delete the pod, which is outdated and serves nothing.
+    Renew,
+    /// Evict the pod, which is outdated.
+    Evict,
 }
 
 /// The next step, or the reason for waiting.
@@ -25,16 +29,16 @@ pub enum MemberAction {
 pub struct MemberPlan {
     /// The next step.
     pub step: Option<MemberStep>,
-    /// Reason why a member is not replaced yet, as text.
+    /// Reason why the next step is not taken yet, as text.
     pub wait: Option<String>,
 }
 
-/// Plans the replacement of members with empty volumes, one step at a time: remove the member, add it without a
-/// vote, start it, promote it.
+/// Makes the first `wanted` peers the members, one step at a time. A member with an empty volume is removed. A missing
+/// one is added without a vote, started and promoted. The other peers are removed, and those that serve come last.
 ///
 /// A member that is only down is not replaced, because its data may come back. All empty members are removed before
 /// the first one is added, because etcd adds a member only while it is connected to all voters.
-pub fn plan(peers: &[(Peer, PodState)], members: &[EtcdMember]) -> MemberPlan {
+pub fn plan(peers: &[(Peer, PodState)], wanted: usize, members: &[EtcdMember]) -> MemberPlan {
     let voters = members.iter().filter(|member| !member.learner).count();
     let serves = |(peer, state): &&(Peer, PodState)| {
         let entry = peer.entry(members);
@@ -50,13 +54,18 @@ pub fn plan(peers: &[(Peer, PodState)], members: &[EtcdMember]) -> MemberPlan {
         if healthy < quorum(voters) {
             let needed = quorum(voters);
             return wait(format!(
-                "member {} is replaced once {needed} others serve; {healthy} do",
+                "member {} is changed once {needed} members serve; {healthy} do",
                 peer.name
             ));
         }
         step(peer, MemberAction::Change(change))
     };
 
+    let (peers, surplus) = peers.split_at(wanted.min(peers.len()));
+    let surplus = surplus.iter().rev().filter_map(|pod| Some((pod, pod.0.entry(members)?)));
+    if let Some(((peer, _), entry)) = surplus.clone().find(|(pod, _)| !serves(pod)) {
+        return change(peer, MemberChange::Remove(entry.id));
+    }
     let entries = || peers.iter().filter_map(|(peer, state)| Some((peer, *state, peer.entry(members)?)));
     let is_new = |entry: &EtcdMember| entry.learner && !entry.started;
     let mut empty = entries().filter(|(_, state, _)| *state == PodState::Empty);
@@ -70,7 +79,15 @@ pub fn plan(peers: &[(Peer, PodState)], members: &[EtcdMember]) -> MemberPlan {
         return change(peer, MemberChange::Promote(entry.id));
     }
     let missing = peers.iter().find(|(peer, _)| peer.entry(members).is_none());
-    let Some((peer, _)) = missing else { return MemberPlan::default() };
+    let Some((peer, _)) = missing else {
+        return match (surplus.clone().next(), peers.iter().find(|pod| !serves(pod))) {
+            (None, _) => MemberPlan::default(),
+            (Some(((peer, _), entry)), None) => change(peer, MemberChange::Remove(entry.id)),
+            (Some(((peer, _), _)), Some((down, _))) => {
+                wait(format!("member {} is removed once {} serves", peer.name, down.name))
+            }
+        };
+    };
     if let Some(joining) = members.iter().find(|member| member.learner) {
         let url = joining.peer_urls.first().map_or("", String::as_str);
         return wait(format!("member {} is added once {url} has joined", peer.name));

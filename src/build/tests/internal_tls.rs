@@ -134,8 +134,9 @@ fn the_certificate_names_the_etcds_of_cells_in_any_order() {
     }
     let (children, certified) = (resolve::children(&cluster), names(&cluster));
     let servers = children.cell_topo_servers.iter();
-    let members =
-        servers.flat_map(|etcd| crate::build::peers(etcd, &Environment::default())).map(|peer| peer.url);
+    let members = servers
+        .flat_map(|etcd| crate::build::peers(etcd, &Environment::default(), etcd.spec.replicas))
+        .map(|peer| peer.url);
     let used: Vec<String> =
         members.chain(children.cells.iter().map(|cell| cell.spec.topology.address.clone())).collect();
     assert_eq!(used.len(), 8);

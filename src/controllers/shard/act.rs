@@ -417,7 +417,8 @@ mod tests {
                     "hand_over(",
                     ".scale(",
                 ] {
-                    assert!(!text.contains(call), "{name} calls {call}");
+                    let is_of_etcd = (name, call) == ("src/controllers/topo_server.rs", "evict(");
+                    assert!(is_of_etcd || !text.contains(call), "{name} calls {call}");
                 }
             }
         });

@@ -2,20 +2,21 @@
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
-use kube::api::{Api, ListParams};
 use multigres_crds::address;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{TopoServer, TopologyReference, TopologyTls};
-use multigres_planner::etcd::{MemberPlan, Peer, PodState};
+use multigres_planner::etcd::{self, EtcdMember, MemberPlan, MemberPod, Peer, PodState};
 
-use crate::api_error;
-use crate::controllers::child::topology;
+use crate::build;
+use crate::controllers::child::{pods, topology};
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 use crate::topology::{Access, EtcdState};
 
 const ETCD: &str = "etcd";
+/// Largest number of members.
+pub const MOST_MEMBERS: i32 = 7;
 
 /// Observations of an etcd.
 #[derive(Clone, Debug, Default)]
@@ -24,12 +25,18 @@ pub struct EtcdObservation {
     pub ready: i32,
     /// State as reported by a quorum. None if there is no quorum, or if etcd was not asked.
     pub state: Option<EtcdState>,
-    /// The members and the states of their pods. Empty if all are ready and have a vote, because the pods are not
+    /// The members and the states of their pods. Empty if nothing is to be done, because the pods are not
     /// inspected then.
     pub pods: Vec<SeenPod>,
     /// True if all members have started at least once.
     pub formed: bool,
-    /// The next step of a replacement.
+    /// True if `state` is that of this etcd, and the operator may change its members.
+    pub manages_members: bool,
+    /// Number of pods up to the last member with a vote, when etcd last answered.
+    pub members: Option<i32>,
+    /// Number of pods to run: the wanted ones, and those of members that are not removed yet.
+    pub size: i32,
+    /// The next step.
     pub plan: MemberPlan,
 }
 
@@ -41,42 +48,69 @@ pub struct SeenPod {
     pub state: PodState,
     /// True if etcd has exited at least once and is not running now.
     pub crashes: bool,
+    /// True if the pod has an older template, and is not being deleted.
+    pub is_outdated: bool,
+    /// True if the pod exists, and its etcd has either never run or has exited before.
+    pub has_failed_to_start: bool,
 }
 
 impl EtcdObservation {
-    /// Names of the pods with empty volumes.
-    pub fn empty(&self) -> impl Iterator<Item = &str> {
-        self.pods.iter().filter(|pod| pod.state == PodState::Empty).map(|pod| pod.peer.name.as_str())
+    /// The ordinal of a pod, if the spec no longer wants it.
+    pub fn surplus_ordinal(&self, server: &TopoServer, pod: &str) -> Option<i32> {
+        let (_, ordinal) = self.pods.iter().zip(0..).find(|(seen, _)| seen.peer.name == pod)?;
+        (ordinal >= server.spec.replicas).then_some(ordinal)
     }
 }
 
 /// Observes etcd and its pods, and plans the next step.
-pub async fn observe(server: &TopoServer, cx: &Context, peers: &[Peer]) -> EtcdObservation {
-    let namespace = server.namespace_str();
-    let set = ObjectKey::new("StatefulSet", namespace, server.spec.names().name());
-    let ready = cx.observed(&set).map_or(0, |set| set.workload.ready);
+pub async fn observe(server: &TopoServer, cx: &Context) -> EtcdObservation {
+    let (namespace, wanted) = (server.namespace_str(), server.spec.replicas);
+    let set = cx.observed(&ObjectKey::new("StatefulSet", namespace, server.spec.names().name()));
+    let ready = set.as_ref().map_or(0, |set| set.workload.ready);
     // A member is ready only if it sees a quorum.
     let state = if ready > 0 { etcd_state(cx, server, namespace).await } else { None };
-    let started = |state: &EtcdState| {
-        peers.iter().all(|peer| peer.entry(&state.members).is_some_and(|entry| entry.started))
+    let possible = build::peers(server, &cx.environment, MOST_MEMBERS);
+    let entries = || possible.iter().map(|peer| peer.entry(&state.as_ref()?.members)).zip(1..);
+    let up_to_last = |is_counted: fn(&EtcdMember) -> bool| {
+        entries().filter(|(entry, _)| entry.is_some_and(is_counted)).map(|(_, pods)| pods).max()
     };
-    let before = server.status.as_ref().is_some_and(|status| status.formed);
-    let was_formed = before || state.as_ref().is_some_and(started);
+    let before = server.status.as_ref();
+    let was_formed = before.is_some_and(|status| status.formed)
+        || entries().all(|(entry, pods)| pods > wanted || entry.is_some_and(|entry| entry.started));
+    // None also if the name of the Service is an alias of another etcd.
+    let listed = up_to_last(|_| true);
+    let members = up_to_last(|entry| !entry.learner).or(before.and_then(|status| status.members));
+    // Without an answer, any existing pod may be a voter.
+    let kept = listed.or(members.max(set.as_ref().map(|set| set.workload.desired)));
+    let size = kept.filter(|_| was_formed).map_or(wanted, |pods| pods.min(MOST_MEMBERS).max(wanted));
+
+    let outdated = set.filter(|set| set.workload.current && set.workload.is_outdated());
+    let revision = outdated.and_then(|set| set.revision);
     // Members are replaced only once all of them have started.
-    let inspects = was_formed && needs_pods(ready, server.spec.replicas, state.as_ref());
-    let pods = if inspects { pods(server, cx, peers).await } else { Vec::new() };
+    let inspects =
+        revision.is_some() || was_formed && (size > wanted || needs_pods(ready, size, state.as_ref()));
+    let peers = build::peers(server, &cx.environment, size);
+    let pods = if inspects { pods(server, cx, &peers, revision.as_deref()).await } else { Vec::new() };
     let formed = is_formed(was_formed, &pods, peers.len());
-    let mut seen = EtcdObservation { ready, state, pods, formed, plan: MemberPlan::default() };
-    if server.spec.replaces_members()
-        && seen.formed
-        && let Some(state) = &seen.state
-        // The name of the Service may be an alias of another etcd.
-        && peers.iter().any(|peer| peer.entry(&state.members).is_some())
-    {
-        let pods: Vec<_> = seen.pods.iter().map(|pod| (pod.peer.clone(), pod.state)).collect();
-        seen.plan = multigres_planner::etcd::plan(&pods, &state.members);
-    }
-    seen
+    let manages_members = server.spec.replaces_members() && formed && listed.is_some();
+    let listed = state.as_ref().filter(|_| manages_members).map(|state| state.members.as_slice());
+    let plan = plan(&pods, wanted, listed);
+    let (members, size) = if formed { (members, size) } else { (None, wanted) };
+    EtcdObservation { ready, state, pods, formed, manages_members, members, size, plan }
+}
+
+/// The next step. Without the list of members, only pods are replaced.
+fn plan(pods: &[SeenPod], wanted: i32, members: Option<&[EtcdMember]>) -> MemberPlan {
+    let states: Vec<_> = pods.iter().map(|pod| (pod.peer.clone(), pod.state)).collect();
+    let wanted = usize::try_from(wanted).unwrap_or_default();
+    let changes = members.map(|members| etcd::plan(&states, wanted, members));
+    let pods = pods.iter().map(|pod| MemberPod {
+        name: &pod.peer.name,
+        is_ready: pod.state == PodState::Ready,
+        is_outdated: pod.is_outdated,
+        fails: pod.state == PodState::Down && pod.has_failed_to_start,
+    });
+    etcd::with_rollout(changes.unwrap_or_default(), &pods.collect::<Vec<_>>())
 }
 
 /// True if the pods must be inspected. The number of ready pods is not enough, because older versions of etcd
@@ -111,24 +145,29 @@ async fn etcd_state(cx: &Context, server: &TopoServer, namespace: &str) -> Optio
     answer.inspect_err(|error| tracing::debug!(%error, "the members of etcd are not known")).ok()
 }
 
-async fn pods(server: &TopoServer, cx: &Context, peers: &[Peer]) -> Vec<SeenPod> {
+/// The pods of these members. `revision` is that of the current template, if some pods have another one.
+async fn pods(server: &TopoServer, cx: &Context, peers: &[Peer], revision: Option<&str>) -> Vec<SeenPod> {
     let labels = server.spec.labels().selector();
-    let selector: Vec<String> = labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
-    let api: Api<Pod> = Api::namespaced(cx.client.clone(), server.namespace_str());
-    let listed = api.list(&ListParams::default().labels(&selector.join(","))).await;
-    let pods = match listed {
-        Ok(pods) => pods.items,
-        Err(error) => {
-            tracing::debug!(error = api_error::message(&error), "the pods of etcd are not known");
-            return Vec::new();
-        }
+    let Some(pods) = pods::list(cx, server.namespace_str(), labels).await else { return Vec::new() };
+    let is_outdated = |pod: &Pod| {
+        let own = pod.labels().get("controller-revision-hash");
+        pod.metadata.deletion_timestamp.is_none()
+            && own.zip(revision).is_some_and(|(own, current)| own != current)
     };
     let seen = |peer: &Peer| {
         let pod = pods.iter().find(|pod| pod.name_any() == peer.name);
         let (state, crashes) = pod.map(observe_pod).unwrap_or_default();
-        SeenPod { peer: peer.clone(), uid: pod.and_then(ResourceExt::uid), state, crashes }
+        let (uid, is_outdated) = (pod.and_then(ResourceExt::uid), pod.is_some_and(is_outdated));
+        let has_failed_to_start = pod.is_some_and(has_failed_to_start);
+        SeenPod { peer: peer.clone(), uid, state, crashes, is_outdated, has_failed_to_start }
     };
     peers.iter().map(seen).collect()
+}
+
+fn has_failed_to_start(pod: &Pod) -> bool {
+    let mut containers = pod.status.iter().flat_map(|status| status.container_statuses.iter().flatten());
+    pod.metadata.deletion_timestamp.is_none()
+        && !containers.any(|one| one.name == ETCD && one.started == Some(true) && one.restart_count == 0)
 }
 
 /// The state of a pod, and true if its etcd has exited before and is not running now.
@@ -153,7 +192,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::topology::EtcdMember;
 
     fn pod(status: &serde_json::Value) -> Pod {
         serde_json::from_value(json!({ "metadata": { "name": "c-etcd-1" }, "status": status })).unwrap()

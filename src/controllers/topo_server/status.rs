@@ -24,13 +24,13 @@ const YOUNGER: SignedDuration = SignedDuration::from_mins(1);
 /// The problems and the pending work, and the time until the next observation.
 pub fn report(server: &TopoServer, cx: &Context, seen: &EtcdObservation) -> Report {
     let next_poll = match (&seen.plan, seen.pods.is_empty()) {
-        (plan, _) if *plan != MemberPlan::default() => FAST_POLL_INTERVAL,
-        (_, false) if seen.formed => PODS_INTERVAL,
+        (MemberPlan { step: Some(_), .. }, _) => FAST_POLL_INTERVAL,
+        (_, false) => PODS_INTERVAL,
         _ => POLL_INTERVAL,
     };
     Report {
         troubles: troubles(server, cx, seen),
-        awaits: awaits(seen),
+        awaits: awaits(server, seen),
         next_poll: Some(next_poll),
         ..Report::default()
     }
@@ -64,17 +64,19 @@ fn out_of_space(server: &TopoServer) -> Trouble {
 }
 
 fn quorum_lost(server: &TopoServer, seen: &EtcdObservation) -> Option<Trouble> {
-    let members = usize::try_from(server.spec.replicas).unwrap_or_default();
+    let members = usize::try_from(seen.members.unwrap_or(server.spec.replicas)).unwrap_or_default();
     // The pods count too, because their StatefulSet is missing for a moment when volumes grow.
-    let ready_pods = seen.pods.iter().filter(|pod| pod.state == PodState::Ready).count();
+    let voters = || seen.pods.iter().take(members);
+    let ready_pods = voters().filter(|pod| pod.state == PodState::Ready).count();
     let serve = usize::try_from(seen.ready).unwrap_or_default().max(ready_pods);
     // A single member restarts on an empty volume without help.
     if !seen.formed || serve >= quorum(members) || members == 1 {
         return None;
     }
-    let away = seen.pods.iter().filter(|pod| pod.state != PodState::Ready);
+    let away = voters().filter(|pod| pod.state != PodState::Ready);
     let away: Vec<&str> = away.map(|pod| pod.peer.name.as_str()).collect();
-    let empty: Vec<&str> = seen.empty().collect();
+    let empty = voters().filter(|pod| pod.state == PodState::Empty);
+    let empty: Vec<&str> = empty.map(|pod| pod.peer.name.as_str()).collect();
     let lasting = members - empty.len() < quorum(members);
     let effect = match &server.spec.cell {
         Some(cell) => format!("the topology of cell {cell} can be neither read nor written"),
@@ -89,8 +91,7 @@ fn quorum_lost(server: &TopoServer, seen: &EtcdObservation) -> Option<Trouble> {
         let empty = empty.join(", ");
         format!(
             "The volumes of {empty} are empty: restore them. If that is impossible, delete the claims and pods of all \
-             etcd members; the operator then writes the topology again. Restart all other pods afterwards, because they \
-             register only when they start"
+             etcd members; the operator then writes the topology again, and restarts gateways and orchestrators"
         )
     } else {
         "Bring these pods back with their volumes (`kubectl describe pod` shows what blocks them); do not delete claims"
@@ -127,18 +128,26 @@ fn is_younger(claims: &[(&str, Timestamp)], pod: &str) -> bool {
 }
 
 /// Describes the pending work on a member.
-fn awaits(seen: &EtcdObservation) -> Option<(Reason, String)> {
-    let MemberPlan { step, wait } = &seen.plan;
-    let step = step.as_ref().map(|MemberStep { pod, action }| match action {
-        MemberAction::Change(MemberChange::Remove(_)) => {
-            format!("member {pod} lost its volume and is being removed")
+fn awaits(server: &TopoServer, seen: &EtcdObservation) -> Option<(Reason, String)> {
+    let Some(MemberStep { pod, action }) = &seen.plan.step else {
+        let is_rollout = seen.pods.iter().any(|pod| pod.is_outdated);
+        return Some((
+            if is_rollout { Reason::RollingOut } else { Reason::ReplacingMember },
+            seen.plan.wait.clone()?,
+        ));
+    };
+    let work = match action {
+        MemberAction::Change(MemberChange::Remove(_)) if seen.surplus_ordinal(server, pod).is_some() => {
+            "is being removed"
         }
-        MemberAction::Change(MemberChange::AddLearner(_)) => format!("member {pod} is being added"),
-        MemberAction::Change(MemberChange::Promote(_)) => format!("member {pod} is catching up"),
-        MemberAction::Restart => format!("member {pod} is being started"),
-    });
-    let message = step.or_else(|| wait.clone())?;
-    Some((Reason::ReplacingMember, message))
+        MemberAction::Change(MemberChange::Remove(_)) => "lost its volume and is being removed",
+        MemberAction::Change(MemberChange::AddLearner(_)) => "is being added",
+        MemberAction::Change(MemberChange::Promote(_)) => "is catching up",
+        MemberAction::Restart => "is being started",
+        // The StatefulSet shows the progress.
+        MemberAction::Renew | MemberAction::Evict => return None,
+    };
+    Some((Reason::ReplacingMember, format!("member {pod} {work}")))
 }
 
 #[cfg(test)]
@@ -170,7 +179,14 @@ mod tests {
     fn seen(states: [PodState; 3]) -> EtcdObservation {
         let pod = |(index, state): (usize, PodState)| {
             let peer = Peer { name: format!("m-{index}"), url: format!("http://m-{index}") };
-            SeenPod { peer, uid: None, state, crashes: state == PodState::Empty }
+            SeenPod {
+                peer,
+                uid: None,
+                state,
+                crashes: state == PodState::Empty,
+                is_outdated: false,
+                has_failed_to_start: false,
+            }
         };
         let pods: Vec<_> = states.into_iter().enumerate().map(pod).collect();
         let ready = pods.iter().filter(|pod| pod.state == PodState::Ready).count();
@@ -194,6 +210,13 @@ mod tests {
         assert_eq!(lost([Empty, Empty, Empty]), None);
         let never = EtcdObservation { formed: false, ..seen([Down, Down, Down]) };
         assert_eq!(quorum_lost(&server(2), &never), None);
+    }
+
+    #[test]
+    fn pods_that_have_not_joined_count_for_no_quorum() {
+        use PodState::{Down, Empty};
+        let growing = EtcdObservation { members: Some(1), ..seen([Down, Empty, Empty]) };
+        assert_eq!(quorum_lost(&server(2), &growing), None);
     }
 
     #[test]

@@ -22,6 +22,7 @@ use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, Seen};
 use crate::episode::Episode;
 use crate::exits::Exits;
 use crate::metrics;
+use crate::report::Report;
 use crate::soak::{Load, is_wanted, repeats, table};
 use crate::throttle::Throttle;
 
@@ -74,7 +75,7 @@ pub async fn a_backup_survives_a_killed_operator(bench: &mut Bench) -> anyhow::R
     let (held, running) = throttled(cluster, node, "interrupted", 0).await?;
     // The id of a backup is the time of its start.
     let latest = Timestamp::now().strftime("%Y%m%d-%H%M%SF").to_string();
-    kill_leader(&exits, cluster, node).await?;
+    kill_leader(&exits, &cluster.report, node).await?;
     drop(held);
     let part = completed(cluster, "interrupted").await?;
     let is_same = part.job_id == running.job_id && part.backup_id.as_ref().is_some_and(|id| *id <= latest);
@@ -302,16 +303,14 @@ pub async fn throttled(
 }
 
 /// Kills the leading process of the operator.
-async fn kill_leader(exits: &Exits, cluster: &Cluster, node: &Node) -> anyhow::Result<()> {
+pub async fn kill_leader(exits: &Exits, report: &Report, node: &Node) -> anyhow::Result<()> {
     let leases: Api<Lease> = Api::namespaced(node.client(), "multigres-system");
     let holder = leases.get("multigres-operator").await?.spec.and_then(|spec| spec.holder_identity);
     let holder = holder.context("nobody leads")?;
     let pod = holder.split('_').next().unwrap_or_default();
     let pod = Api::<Pod>::namespaced(node.client(), "multigres-system").get(pod).await?;
     let process = exits.kill(node, &pod).await?;
-    cluster
-        .report
-        .command(&format!("kill -9 {} # the operator that leads, {}", process.pid, pod.name_any()), "");
+    report.command(&format!("kill -9 {} # the operator that leads, {}", process.pid, pod.name_any()), "");
     Ok(())
 }
 

@@ -1,9 +1,12 @@
-//! The operator's own etcd: members that lose their volumes, and a database that is out of space.
+//! The operator's own etcd: members that are added, removed or lose their volumes, and a database that is out of space.
+
+use std::convert::Infallible;
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
-use kube::api::Api;
+use kube::api::{Api, ListParams};
 use multigres_crds::v1alpha1::{TopoServer, Truth};
 use serde_json::{Value, json};
 use testbed::Kubectl;
@@ -12,6 +15,7 @@ use tokio::time::{sleep, timeout};
 use crate::bench::{Bench, delete_namespace};
 use crate::cluster::{INTERVAL, PATIENCE, create_namespace};
 use crate::report::Report;
+use crate::scenarios::backups::kill_leader;
 
 pub const NAMESPACE: &str = "members";
 
@@ -47,18 +51,7 @@ struct Trio {
 /// A member that lost its volume is replaced automatically. The status reports an alarm and a lost quorum. If all
 /// volumes are lost, the members form a new etcd.
 pub async fn a_member_that_lost_its_volume_is_replaced(bench: &mut Bench) -> anyhow::Result<()> {
-    create_namespace(&bench.node, NAMESPACE).await?;
-    let client = bench.node.client();
-    let trio = Trio {
-        kubectl: bench.node.kubectl(),
-        report: bench.report.clone(),
-        servers: Api::namespaced(client.clone(), NAMESPACE),
-        claims: Api::namespaced(client, NAMESPACE),
-    };
-    let applied = trio.kubectl.must_with_stdin(["apply", "-f", "-"], MANIFEST).await?;
-    trio.report.command("kubectl apply -f trio.yaml", &applied);
-    trio.until("all members serve", whole).await?;
-
+    let trio = Trio::start(bench).await?;
     let before = trio.members().await?;
     trio.lose(&[1]).await?;
     trio.until("a member does not serve", |server| !whole(server)).await?;
@@ -84,7 +77,74 @@ pub async fn a_member_that_lost_its_volume_is_replaced(bench: &mut Bench) -> any
     delete_namespace(&bench.node, NAMESPACE).await
 }
 
+/// The number of members changes in both directions while a client writes, and the operator is killed in each change. A
+/// rollout follows.
+pub async fn members_are_added_and_removed(bench: &mut Bench) -> anyhow::Result<()> {
+    let trio = Trio::start(bench).await?;
+    let mut written = Vec::new();
+    for members in [1, 3, 5, 3] {
+        trio.change(&json!({"replicas": members})).await?;
+        trio.until("a member changes", replaces).await?;
+        kill_leader(&bench.exits, &bench.report, &bench.node).await?;
+        let has_members = |server: &TopoServer| whole(server) && server.spec.replicas == members;
+        let what = format!("{members} members serve");
+        tokio::select! {
+            changed = trio.until(&what, has_members) => drop(changed?),
+            never = trio.write(&mut written) => match never {},
+        }
+        let (listed, claims) = (trio.members().await?, trio.claims.list(&ListParams::default()).await?);
+        let kept = claims.iter().filter(|claim| claim.metadata.deletion_timestamp.is_none()).count();
+        ensure!(
+            [listed.len(), kept] == [usize::try_from(members)?; 2],
+            "members {listed:?} and {kept} claims"
+        );
+    }
+    trio.change(&json!({"podLabels": {"rolled": "out"}})).await?;
+    trio.until("a pod is replaced", |server| says(server, "RollingOut")).await?;
+    tokio::select! {
+        rolled_out = trio.until("all pods are replaced", whole) => drop(rolled_out?),
+        never = trio.write(&mut written) => match never {},
+    }
+    for key in &written {
+        ensure!(trio.ask("kv/range", &json!({"key": key})).await?["count"] == "1", "key {key} is lost");
+    }
+    ensure!(!written.is_empty(), "no write was acknowledged");
+    trio.report.note(&format!("all {} acknowledged keys are there", written.len()));
+    delete_namespace(&bench.node, NAMESPACE).await
+}
+
 impl Trio {
+    async fn start(bench: &Bench) -> anyhow::Result<Self> {
+        create_namespace(&bench.node, NAMESPACE).await?;
+        let client = bench.node.client();
+        let trio = Self {
+            kubectl: bench.node.kubectl(),
+            report: bench.report.clone(),
+            servers: Api::namespaced(client.clone(), NAMESPACE),
+            claims: Api::namespaced(client, NAMESPACE),
+        };
+        let applied = trio.kubectl.must_with_stdin(["apply", "-f", "-"], MANIFEST).await?;
+        trio.report.command("kubectl apply -f trio.yaml", &applied);
+        trio.until("all members serve", whole).await?;
+        Ok(trio)
+    }
+
+    async fn change(&self, etcd: &Value) -> anyhow::Result<()> {
+        let patch = json!({"spec": {"globalTopoServer": {"managedSpec": etcd}}}).to_string();
+        self.run(&["patch", "multigrescluster", "trio", "--type=merge", "-p", &patch]).await
+    }
+
+    /// Writes one key after another, and keeps those that were acknowledged. Eight digits are valid Base64.
+    async fn write(&self, written: &mut Vec<String>) -> Infallible {
+        loop {
+            let key = format!("{:08}", written.len());
+            if self.ask("kv/put", &json!({"key": key})).await.is_ok() {
+                written.push(key);
+            }
+            sleep(Duration::from_secs(1)).await;
+        }
+    }
+
     /// Deletes the claims and pods of members at the same time, and waits for new claims.
     async fn lose(&self, members: &[usize]) -> anyhow::Result<()> {
         let mut lost = Vec::new();
@@ -157,7 +217,11 @@ impl Trio {
 
 fn whole(server: &TopoServer) -> bool {
     server.status.as_ref().is_some_and(|status| {
-        status.formed && status.ready_replicas == 3 && status.available == Truth::True && !replaces(server)
+        status.formed
+            && status.ready_replicas == server.spec.replicas
+            && status.observed_generation == server.metadata.generation
+            && status.available == Truth::True
+            && !replaces(server)
     }) && is(server, "Ready", "True")
 }
 

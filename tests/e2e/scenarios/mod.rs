@@ -240,6 +240,7 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(network_policies::other_namespaces_reach_only_gateways, "Pods of other namespaces connect"),
     long!(observability::components_serve_metrics, "Metrics of all components are read"),
     long!(etcd::a_member_that_lost_its_volume_is_replaced, "An etcd member loses its volume"),
+    long!(etcd::members_are_added_and_removed, "The number of etcd members changes"),
     scenario!(online::the_status_was_always_correct, "Errors of the status"),
     on_workers!(nodes::three_cells_survive_each_fault, "Nodes fail under the manifest for production"),
     on_workers!(nodes::one_cell_survives_each_fault, "Nodes fail under a cluster with one cell"),

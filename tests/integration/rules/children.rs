@@ -110,7 +110,7 @@ pub const CHANGED: &[Case] = &[
     ("K04", ADMIN, |c| c["spec"]["replicas"] = json!(1), &[]),
     ("K04", SHARD, |c| c["spec"]["pools"][0]["replicas"] = json!(2), &[]),
     (
-        "K04",
+        "U03",
         ETCD,
         |c| c["spec"]["replicas"] = json!(5),
         &[("Invalid", "spec.replicas", "cannot be changed from 3 to 5")],
@@ -129,7 +129,7 @@ pub const CHANGED: &[Case] = &[
         ],
     ),
     (
-        "K04",
+        "U03",
         ETCD,
         |c| {
             c["spec"]["replicas"] = json!(5);

@@ -27,16 +27,7 @@ pub const CASES: &[Stored] = &[
                 |c| topology(c)["managed"] = json!(false),
                 &[("Required", "spec.globalTopoServer.external", "keeps the etcd that the operator made")],
             ),
-            ("U03", |c| c["spec"]["globalTopoServer"]["managedSpec"] = json!({"replicas": 3}), &[]),
-            (
-                "U03",
-                |c| c["spec"]["globalTopoServer"]["managedSpec"] = json!({"replicas": 5}),
-                &[(
-                    "Invalid",
-                    "spec.globalTopoServer.managedSpec.replicas",
-                    "cannot be changed from 3 to 5: changing etcd's membership is not implemented",
-                )],
-            ),
+            ("U03", |c| topology(c)["managedSpec"] = json!({"replicas": 5}), &[]),
             ("U19", |c| primaries::switch(c, "zone-a-replica"), &[]),
             (
                 "U19",
@@ -138,7 +129,10 @@ pub const CASES: &[Stored] = &[
         ],
     ),
     (
-        |c| c["spec"]["globalTopoServer"]["managedSpec"] = json!({"replicas": 5}),
+        |c| {
+            c["spec"]["workloadRevision"] = json!(1);
+            topology(c)["managedSpec"] = json!({"replicas": 5});
+        },
         &[
             ("U03", |c| c["spec"]["globalTopoServer"]["managedSpec"]["podLabels"] = json!({"a": "b"}), &[]),
             // Without the field, the default applies, which is another number.
@@ -321,12 +315,13 @@ fn claim(cluster: &str) -> Value {
     })
 }
 
-/// Creates claims for clusters, and waits until admission knows them. It learns of them in order, so the last one
+/// Creates claims for clusters, and waits until admission knows that they are bound. It learns of them in order, so the last one
 /// is enough.
 pub async fn create_volumes(namespace: &Namespace<'_>, clusters: impl Iterator<Item = String>) {
     const LAST: &str = "last";
     for name in clusters.chain([LAST.to_owned()]) {
         namespace.with_input(&["create", "-f", "-"], &claim(&name).to_string()).await.unwrap();
+        namespace.until("pvc", &name, "bound", |claim| claim["status"]["phase"] == "Bound").await;
     }
     namespace.clusters().create(&sound_as(LAST)).await.allowed();
     let other = edited(sound_as(LAST), |c| volume(c)["storageClassName"] = json!("fast"));

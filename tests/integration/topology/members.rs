@@ -164,7 +164,9 @@ async fn a_member_that_lost_its_volume_is_replaced() -> anyhow::Result<()> {
         while done.len() < 3 {
             let state = if joined { members.all_started().await? } else { members.state().await? };
             members.settings = Bootstrap::formed(&members.peers, Some(&state.members)).data();
-            let Some(MemberStep { action, .. }) = plan(&members.pods().await, &state.members).step else {
+            let Some(MemberStep { action, .. }) =
+                plan(&members.pods().await, NAMES.len(), &state.members).step
+            else {
                 bail!("no step is left, and the member is not there: {state:?}")
             };
             match action {
@@ -177,6 +179,7 @@ async fn a_member_that_lost_its_volume_is_replaced() -> anyhow::Result<()> {
                     members.run(1)?;
                     joined = true;
                 }
+                MemberAction::Renew | MemberAction::Evict => bail!("no pod is outdated"),
             }
         }
         let in_order =
@@ -193,7 +196,7 @@ async fn a_member_that_lost_its_volume_is_replaced() -> anyhow::Result<()> {
             }
         };
         tokio::time::timeout(PATIENCE, whole).await.context("not all members serve")?;
-        assert_eq!(plan(&members.pods().await, &after.members).step, None);
+        assert_eq!(plan(&members.pods().await, NAMES.len(), &after.members).step, None);
         before = after;
     }
     Ok(())

@@ -1,13 +1,11 @@
 //! Rules for fields that an update cannot change.
 
-use multigres_crds::defaults;
-use multigres_crds::resolve::{cell_etcds, internal_tls, topology_is_managed};
-use multigres_crds::v1alpha1::MultigresClusterSpec;
+use multigres_crds::resolve::internal_tls;
 
-use crate::document::path::{FieldPath, Path};
+use crate::document::path::Path;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
-use crate::engine::view::{View, etcd_path};
+use crate::engine::view::View;
 use crate::report::{Reason, quote};
 
 rule!(
@@ -27,41 +25,6 @@ fn root_path_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             quote(&new_root)
         );
         report.error(&PATH, Reason::Invalid, new_root, message);
-    }
-}
-
-rule!(
-    /// The number of etcd members cannot change, since changing it safely is not implemented.
-    U03 in the CRD = cluster: etcd_members_stay
-);
-
-fn etcd_members_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    const PATH: Path<'_> = Path::new("spec.globalTopoServer.managedSpec.replicas");
-    let Some(old) = &cx.old else { return };
-    let written = |spec: &MultigresClusterSpec| spec.global_topo_server.managed_spec.as_ref()?.replicas;
-    // Compare the written values even if they are not used, like the CRD does.
-    let members = |spec: &MultigresClusterSpec| {
-        written(spec).or_else(|| topology_is_managed(spec).then_some(defaults::ETCD_REPLICAS))
-    };
-    let mut check = |path: FieldPath, new: i32, before: i32| {
-        let message = format!(
-            "cannot be changed from {before} to {new}: changing etcd's membership is not implemented; set it back to {before}"
-        );
-        report.error(path, Reason::Invalid, new, message);
-    };
-    if let Some((new, before)) = members(cx.new.spec()).zip(members(old.spec()))
-        && new != before
-        && old.knows(&PATH)
-    {
-        check(FieldPath::from(&PATH), new, before);
-    }
-    for new in cell_etcds(cx.new.spec()) {
-        let before = cell_etcds(old.spec()).find(|before| before.cell.name == new.cell.name);
-        if let Some(before) = before.filter(|before| before.replicas != new.replicas)
-            && old.knows(etcd_path(&before, "replicas"))
-        {
-            check(etcd_path(&new, "replicas"), new.replicas, before.replicas);
-        }
     }
 }
 
@@ -118,7 +81,7 @@ mod tests {
     use serde_json::json;
 
     use crate::engine::testing::update;
-    use crate::testing::{FULL, SHORT, cell_etcd, edit, volume};
+    use crate::testing::{FULL, SHORT, edit, volume};
 
     const GLOBAL: &str = "/spec/globalTopoServer";
 
@@ -138,30 +101,6 @@ mod tests {
                     vec![edit(GLOBAL, "/rootPath", json!("/other"))],
                     &[],
                 ),
-            ],
-        );
-    }
-
-    #[test]
-    fn the_number_of_etcd_members_cannot_change() {
-        let replicas = |replicas: i32| vec![edit(GLOBAL, "/managedSpec", json!({"replicas": replicas}))];
-        let changed: &[&str] = &["Invalid spec.globalTopoServer.managedSpec.replicas"];
-        let external = || edit(GLOBAL, "/external", json!({"address": "e:1"}));
-        update(
-            "U03",
-            &[
-                (vec![], replicas(3), &[]),
-                (vec![], vec![cell_etcd(&json!({"replicas": 5}))], &[]),
-                (vec![cell_etcd(&json!({}))], vec![cell_etcd(&json!({"replicas": 3}))], &[]),
-                (
-                    vec![cell_etcd(&json!({"replicas": 5}))],
-                    vec![cell_etcd(&json!({}))],
-                    &["Invalid spec.cells.templates[0].spec.topoServer.managedSpec.replicas"],
-                ),
-                (vec![], replicas(5), changed),
-                (replicas(5), vec![edit(GLOBAL, "/managedSpec", json!(null))], changed),
-                (replicas(5), vec![edit(GLOBAL, "/managedSpec", json!(null)), external()], &[]),
-                (replicas(5), replicas(3).into_iter().chain([external()]).collect(), changed),
             ],
         );
     }

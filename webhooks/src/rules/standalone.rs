@@ -152,7 +152,7 @@ fn cells_are_there(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// The identity of a child, its durability policy and the number of etcd members cannot change.
+    /// The identity of a child and its durability policy cannot change.
     K04 in the CRD = child: identity_stays
 );
 

@@ -1661,7 +1661,7 @@ spec:
                                       nullable: true
                                       type: string
                                     replicas:
-                                      description: "Members of etcd: 1, 3, 5 or 7. Default: 3. Cannot be changed."
+                                      description: "Members of etcd: 1, 3, 5 or 7. Default: 3."
                                       enum:
                                       - 1
                                       - 3
@@ -1672,9 +1672,6 @@ spec:
                                       minimum: 1.0
                                       nullable: true
                                       type: integer
-                                      x-kubernetes-validations:
-                                      - message: "replicas cannot be changed: changing etcd's membership is not implemented"
-                                        rule: self == oldSelf
                                     resources:
                                       description: CPU and memory of each member.
                                       nullable: true
@@ -1746,7 +1743,7 @@ spec:
                         nullable: true
                         type: string
                       postgres:
-                        description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.5`, or one that has pgBackRest and pgctld too."
+                        description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.7`, or one that has pgBackRest and pgctld too."
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -1797,7 +1794,7 @@ spec:
                           description: The database's settings.
                           properties:
                             backup:
-                              description: Backups of this database. Their location cannot be changed.
+                              description: Backups of this database.
                               nullable: true
                               properties:
                                 drill:
@@ -2104,7 +2101,7 @@ spec:
                                   nullable: true
                                   type: string
                                 postgres:
-                                  description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.5`, or one that has pgBackRest and pgctld too."
+                                  description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.7`, or one that has pgBackRest and pgctld too."
                                   maxLength: 512
                                   minLength: 1
                                   nullable: true
@@ -3567,7 +3564,7 @@ spec:
                                   nullable: true
                                   type: string
                                 resources:
-                                  description: CPU and memory of the exporter.
+                                  description: "CPU and memory of the exporter. Default: requests of 10m and 32Mi."
                                   nullable: true
                                   properties:
                                     limits:
@@ -5264,7 +5261,7 @@ spec:
                         maxProperties: 64
                         type: object
                       replicas:
-                        description: "Members of etcd: 1, 3, 5 or 7. Default: 3. Cannot be changed."
+                        description: "Members of etcd: 1, 3, 5 or 7. Default: 3."
                         enum:
                         - 1
                         - 3
@@ -5275,9 +5272,6 @@ spec:
                         minimum: 1.0
                         nullable: true
                         type: integer
-                        x-kubernetes-validations:
-                        - message: "replicas cannot be changed: changing etcd's membership is not implemented"
-                          rule: self == oldSelf
                       resources:
                         description: CPU and memory of each member.
                         nullable: true
@@ -6126,7 +6120,7 @@ spec:
                         maxProperties: 64
                         type: object
                       replicas:
-                        description: "Number of pods in each cell. Default: 1."
+                        description: "Number of pods in each cell. Default: 1, or 2 in a cluster with one cell."
                         format: int32
                         maximum: 3.0
                         minimum: 0.0

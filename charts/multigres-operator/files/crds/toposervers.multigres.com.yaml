@@ -915,7 +915,7 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: "Members of etcd: 1, 3, 5 or 7. Cannot be changed."
+                description: "Members of etcd: 1, 3, 5 or 7."
                 enum:
                 - 1
                 - 3
@@ -925,9 +925,6 @@ spec:
                 maximum: 7.0
                 minimum: 1.0
                 type: integer
-                x-kubernetes-validations:
-                - message: "replicas cannot be changed: changing etcd's membership is not implemented"
-                  rule: self == oldSelf
               resources:
                 description: CPU and memory of each member.
                 properties:
@@ -1029,6 +1026,12 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              members:
+                description: Number of pods up to the last member with a vote, when etcd last answered. It follows `spec.replicas`.
+                format: int32
+                minimum: 0.0
+                nullable: true
+                type: integer
               observedGeneration:
                 description: Generation of the spec that this status describes. -1 until the operator has reconciled the object.
                 format: int64

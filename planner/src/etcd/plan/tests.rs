@@ -25,8 +25,12 @@ fn learner(id: u64, index: usize, started: bool) -> EtcdMember {
 }
 
 fn with(states: &[PodState], members: &[EtcdMember]) -> MemberPlan {
+    towards(states.len(), states, members)
+}
+
+fn towards(wanted: usize, states: &[PodState], members: &[EtcdMember]) -> MemberPlan {
     let peers: Vec<_> = states.iter().enumerate().map(|(index, state)| (peer(index), *state)).collect();
-    plan(&peers, members)
+    plan(&peers, wanted, members)
 }
 
 #[test]
@@ -90,6 +94,24 @@ fn members_added_by_others_are_counted_and_kept() {
     assert_eq!(with(&states, &members).step, change(1, MemberChange::Remove(1)));
 }
 
+#[test]
+fn surplus_members_that_serve_are_removed_last() {
+    let members: Vec<_> = (0..5).map(|index| entry(index as u64, index, true)).collect();
+    for (states, removed) in [
+        ([Ready, Ready, Ready, Ready, Ready], Some(4)),
+        ([Ready, Ready, Ready, Down, Ready], Some(3)),
+        ([Down, Ready, Ready, Ready, Down], Some(4)),
+        ([Empty, Ready, Ready, Ready, Ready], Some(0)),
+        ([Down, Ready, Ready, Ready, Ready], None),
+        ([Ready, Ready, Down, Down, Down], None),
+    ] {
+        let planned = towards(3, &states, &members);
+        let step = removed.and_then(|index| change(index, MemberChange::Remove(index as u64)));
+        assert_eq!((planned.step, planned.wait.is_some()), (step, removed.is_none()), "{states:?}");
+    }
+    assert_eq!(towards(3, &[Ready, Ready, Ready, Down], &members[..3]), MemberPlan::default());
+}
+
 /// Something that happens to a member.
 #[derive(Clone, Copy, Debug)]
 enum Event {
@@ -99,6 +121,8 @@ enum Event {
     Stop(usize),
     /// Its node is back.
     Start(usize),
+    /// The user wants this number of members.
+    Want(usize),
     /// The operator plans a step.
     Look,
 }
@@ -106,6 +130,7 @@ enum Event {
 /// Simulates the behavior of etcd, according to `server/etcdserver/{bootstrap,server}.go`.
 struct World {
     members: Vec<EtcdMember>,
+    wanted: usize,
     /// The member id whose data each volume has.
     volumes: Vec<Option<u64>>,
     /// True for a member without a vote that has started twice without data under the same id. It can no longer
@@ -123,7 +148,7 @@ impl World {
         let peers: Vec<_> = (0..size).map(peer).collect();
         let settings = Bootstrap::formed(&peers, Some(&members)).data();
         let (stuck, up) = (vec![false; size], vec![true; size]);
-        Self { members, volumes, stuck, up, settings, next_id: 100 }
+        Self { members, wanted: size, volumes, stuck, up, settings, next_id: 100 }
     }
 
     fn peers(&self) -> Vec<Peer> {
@@ -184,7 +209,12 @@ impl World {
         let (connected, size) = (self.serving() == self.voters(), self.members.len());
         match change {
             MemberChange::Remove(id) => {
-                assert_ne!(self.volumes[index], Some(*id), "the data of {index} is there");
+                assert!(
+                    index >= self.wanted || self.volumes[index] != Some(*id),
+                    "the data of {index} is there"
+                );
+                self.volumes[index] = None;
+                self.stuck[index] = false;
                 self.members.retain(|member| member.id != *id);
             }
             MemberChange::AddLearner(url) if connected => {
@@ -205,11 +235,18 @@ impl World {
     /// One reconciliation. The operator sees the member list only while there is a quorum.
     fn look(&mut self) {
         let known = self.has_quorum().then(|| self.members.clone());
+        let listed = self.peers().iter().rposition(|peer| peer.entry(&self.members).is_some());
+        let pods = self.wanted.max(listed.map_or(0, |last| last + 1));
+        self.volumes.resize(pods, None);
+        self.stuck.resize(pods, false);
+        self.up.resize(pods, true);
         self.settings = Bootstrap::formed(&self.peers(), known.as_deref()).data();
         let Some(members) = known else { return };
         let peers: Vec<_> =
             self.peers().into_iter().enumerate().map(|(index, peer)| (peer, self.state(index))).collect();
-        if let Some(MemberStep { pod, action: MemberAction::Change(change) }) = plan(&peers, &members).step {
+        if let Some(MemberStep { pod, action: MemberAction::Change(change) }) =
+            plan(&peers, self.wanted, &members).step
+        {
             let index = peers.iter().position(|(peer, _)| peer.name == pod).unwrap();
             self.change(index, &change);
         }
@@ -224,6 +261,7 @@ impl World {
             }
             Event::Stop(index) => self.up[index % size] = false,
             Event::Start(index) => self.up[index % size] = true,
+            Event::Want(members) => self.wanted = members,
             Event::Look => self.look(),
         }
         self.start();
@@ -235,15 +273,16 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
         1 => (0..7_usize).prop_map(Event::Lose),
         2 => (0..7_usize).prop_map(Event::Stop),
         3 => (0..7_usize).prop_map(Event::Start),
+        1 => (0..4_usize).prop_map(|half| Event::Want(2 * half + 1)),
         6 => Just(Event::Look),
     ];
     proptest::collection::vec(event, 0..60)
 }
 
 proptest! {
-    /// Volumes are lost and nodes return at random. No step ever costs the quorum or removes a member that has its
-    /// data. No member votes again under an id whose votes it has forgotten. If a quorum is left, all members work
-    /// in the end.
+    /// Volumes are lost, nodes return and the number of members changes at random. No step ever costs the quorum or
+    /// removes a wanted member that has its data. No member votes again under an id whose votes it has forgotten. If a
+    /// quorum is left, all wanted members work in the end.
     #[test]
     fn replacing_members_never_loses_the_quorum(
         size in prop_oneof![Just(3_usize), Just(5), Just(7)],
@@ -256,13 +295,14 @@ proptest! {
         world.up.fill(true);
         if world.has_quorum() {
             world.look();
+            let size = world.wanted;
             // A person deletes the volume of a member that does not start.
             for index in 0..size {
                 if world.stuck[index] {
                     world.take(Event::Lose(index));
                 }
             }
-            for _ in 0..8 * size {
+            for _ in 0..60 {
                 world.take(Event::Look);
             }
             prop_assert!((0..size).all(|index| world.state(index) == Ready), "{:?}", world.members);

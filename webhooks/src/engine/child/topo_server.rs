@@ -19,7 +19,7 @@ impl ChildFields for TopoServerSpec {
     }
 
     fn identity(&self) -> Vec<(&'static str, String)> {
-        vec![("cell", or_none(self.cell.as_ref())), ("replicas", self.replicas.to_string())]
+        vec![("cell", or_none(self.cell.as_ref()))]
     }
 
     fn each_pods<'a>(&'a self, visit: VisitPods<'_, 'a>) {
