@@ -12,6 +12,7 @@ pub mod build;
 pub mod cli;
 pub mod client;
 pub mod clock;
+mod cluster_domain;
 pub mod controllers;
 pub mod crd_check;
 pub mod election;

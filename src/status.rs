@@ -2,6 +2,7 @@
 //! never changes.
 
 pub mod backups;
+pub mod obstacle;
 pub mod progress;
 
 mod cluster;

@@ -21,6 +21,9 @@ pub enum Reason {
     Reconciling,
     /// Pods are not ready. Run `kubectl describe` on the pod that the message names.
     PodsNotReady,
+    /// Kubernetes cannot create, schedule or start a pod, or provide its volume. The message has Kubernetes' own reason,
+    /// and says what to do.
+    PodCannotStart,
     /// A component is not available; the message names it.
     Unavailable,
     /// The operator cannot determine if a component is available; the message names it.
@@ -37,7 +40,7 @@ pub enum Reason {
     NotReplicating,
     /// The primary is unknown: poolers or the topology do not answer, or no standby acknowledges writes.
     TopologyUnknown,
-    /// Instances are replaced, one after the other.
+    /// Pods are replaced, one after the other.
     RollingOut,
     /// Instances are removed, one after the other.
     ScalingDown,
@@ -136,7 +139,7 @@ pub enum Reason {
     TopologyQuorumLost,
     /// A member of etcd does not start, and its volume is newer than those of the others. The message says what to do.
     TopologyMemberLost,
-    /// A member of etcd that lost its volume is being replaced.
+    /// A member of etcd is being added or removed, because it lost its volume or because their number changes.
     ReplacingMember,
     /// Backups are taken as scheduled, and WAL is archived.
     BackedUp,
@@ -207,6 +210,7 @@ impl Reason {
         matches!(
             self,
             Self::TurndownBlocked
+                | Self::PodCannotStart
                 | Self::SharedGateways
                 | Self::VolumeNotExpandable
                 | Self::ImmutableField

@@ -3,6 +3,7 @@
 pub mod certificates;
 pub mod finalizer;
 pub mod objects;
+pub mod pods;
 pub mod roots;
 pub mod secrets;
 pub mod startup_secrets;

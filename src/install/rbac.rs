@@ -179,6 +179,8 @@ fn namespaced_rules() -> Vec<Value> {
         rule("", &["pods/eviction"], &["create"]),
         // Read the progress of pods that copy a backup.
         rule("", &["pods/log"], &["get"]),
+        // Read why Kubernetes cannot create a pod, or provide its volume.
+        rule("", &["events"], &["list"]),
         rule("events.k8s.io", &["events"], &["create", "patch"]),
     ]
 }

@@ -35,7 +35,7 @@ pub struct Instance {
     pub running: bool,
     /// Its address. None once the pod has ended, because another pod can then get it.
     pub ip: Option<IpAddr>,
-    /// The node of the pod, and volumes that prevent it from running elsewhere.
+    /// The node of the pod.
     pub placement: PodPlacement,
     /// True if both serving containers are ready, even if others are not.
     pub serving: bool,

@@ -13,7 +13,7 @@ use super::finalizer::{self, Finalization};
 use super::objects::{Application, apply, prune_objects};
 use super::roots::{self, Standing};
 use super::wanted::Wanted;
-use super::{Child, Report, StatusParts, startup_secrets};
+use super::{Child, Report, StatusParts, pods, startup_secrets};
 use crate::build::Manifest;
 use crate::controllers::context::{Context, Error};
 use crate::controllers::runtime::controller::Controlled;
@@ -94,6 +94,7 @@ async fn reconcile<K: Child>(child: &K, cx: &Context) -> Result<Option<Duration>
     let is_seen = |trouble: &&Trouble| report.troubles.iter().any(|seen| seen.reason == trouble.reason);
     report.troubles =
         troubles.iter().filter(|trouble| !is_seen(trouble)).chain(&report.troubles).cloned().collect();
+    pods::report_obstacle(child, cx, &built, &mut report).await;
     let poll = report.next_poll;
     let status_delay = write_status(child, cx, &survey, findings, report, certificate).await?;
     let next_poll = [poll, status_delay, cache_poll(&uncached)].into_iter().flatten().min();

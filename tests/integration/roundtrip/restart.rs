@@ -12,6 +12,8 @@ use crate::installation::{OPERATOR, eventually, get};
 const CLUSTERS: usize = 64;
 /// The operator is idle after this time without a write. It is longer than the interval of its polls.
 const QUIET: Duration = Duration::from_secs(11);
+/// Longest time until the operator reports a pod that cannot start.
+const OBSTACLES: Duration = Duration::from_mins(1);
 /// Longest time until the operator is idle.
 const PATIENCE: Duration = Duration::from_mins(10);
 /// Reasons of conditions that show a problem.
@@ -119,6 +121,8 @@ async fn a_restarted_operator_does_not_change_running_clusters() {
             namespace = installation.namespace("restart").await;
         }
     }
+    until_quiet(&installation).await;
+    tokio::time::sleep(OBSTACLES).await;
     until_quiet(&installation).await;
     let objects = objects(&installation).await;
     let failed: Vec<&Value> = objects

@@ -9,7 +9,7 @@ use crate::controllers::context::Context;
 use crate::controllers::shard::observe::pods;
 use crate::observe::{ObjectKey, PodPlacement};
 
-/// Reason and message for the first pod of a shard that does not terminate, or that no node can run.
+/// Reason and message for the first pod of a shard that does not terminate.
 pub fn stuck_pod(shard: &MultiShard, cx: &Context) -> Option<(Reason, String)> {
     let message = pods(shard, cx)
         .into_iter()
@@ -18,23 +18,13 @@ pub fn stuck_pod(shard: &MultiShard, cx: &Context) -> Option<(Reason, String)> {
 }
 
 fn advice(key: &ObjectKey, placement: &PodPlacement, now: Timestamp) -> Option<String> {
-    let pod = &key.name;
-    if let Some(node) = &placement.node
-        && placement.is_overdue(now)
-    {
-        return Some(format!(
+    let (pod, node) = (&key.name, placement.node.as_ref()?);
+    placement.is_overdue(now).then(|| {
+        format!(
             "pod {pod} does not terminate: its node {node} seems to be down. If the node is gone for good, taint it with \
              node.kubernetes.io/out-of-service=nodeshutdown:NoExecute, and the pod is replaced"
-        ));
-    }
-    if placement.unreachable_claims.is_empty() {
-        return None;
-    }
-    let claims = placement.unreachable_claims.join(", ");
-    Some(format!(
-        "pod {pod} cannot be scheduled: no node has all of its volumes (claims {claims}). Bring their node back. If it is \
-         lost for good, delete its claim and then the pod: the instance is recreated from the backup"
-    ))
+        )
+    })
 }
 
 #[cfg(test)]
@@ -44,13 +34,7 @@ mod tests {
     #[test]
     fn the_message_about_a_lost_node_explains_the_remedy() {
         let now: Timestamp = "2026-01-01T01:00:00Z".parse().unwrap();
-        let ending = |ends: &str| PodPlacement {
-            node: Some("node-1".to_owned()),
-            ends: ends.parse().ok(),
-            ..PodPlacement::default()
-        };
-        let lost =
-            PodPlacement { unreachable_claims: vec!["data-a-0".to_owned()], ..PodPlacement::default() };
+        let ending = |ends: &str| PodPlacement { node: Some("node-1".to_owned()), ends: ends.parse().ok() };
         for (placement, words) in [
             (ending("2026-01-01T00:54:59Z"), &["pod a-0", "node-1", "out-of-service"][..]),
             (ending("2026-01-01T00:55:01Z"), &[]),
@@ -58,7 +42,6 @@ mod tests {
             (ending("2026-01-01T01:30:00Z"), &[]),
             // The pod was never assigned to a node, so no node must remove it.
             (PodPlacement { node: None, ..ending("2026-01-01T00:00:00Z") }, &[]),
-            (lost, &["pod a-0", "claims data-a-0", "delete its claim"]),
             (PodPlacement::default(), &[]),
         ] {
             let message = advice(&ObjectKey::new("Pod", "n", "a-0"), &placement, now);
