@@ -23,6 +23,7 @@ mod leadership;
 mod lifecycle;
 mod mistakes;
 mod neighbors;
+mod obstacles;
 mod outage;
 mod passwords;
 mod protection;

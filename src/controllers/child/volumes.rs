@@ -3,6 +3,7 @@
 //! simply grown. Only bound claims can grow, so the others follow once they are bound.
 
 mod detach;
+mod unbound;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
@@ -34,21 +35,32 @@ pub async fn grow(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
     }
 }
 
-/// Grows a claim that does not belong to a StatefulSet.
+/// Grows or replaces a claim that does not belong to a StatefulSet.
 async fn grow_claim(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), &manifest.namespace);
     let live = claims.get_opt(&manifest.name).await.map_err(|error| unreachable(manifest, &error))?;
-    let wanted = manifest.claim().and_then(|wanted| requested(&wanted));
-    let Some((live, wanted)) = live.zip(wanted) else { return Ok(false) };
-    if !is_smaller(&live, &wanted) {
-        return Ok(false);
+    let Some((live, wanted)) = live.zip(manifest.claim()) else { return Ok(false) };
+    adapt(cx, manifest, &live, &wanted, None).await
+}
+
+/// Replaces a claim that was never bound, or grows one. Returns false if neither is needed or possible.
+async fn adapt(
+    cx: &Context,
+    manifest: &Manifest,
+    live: &PersistentVolumeClaim,
+    wanted: &PersistentVolumeClaim,
+    pod: Option<&str>,
+) -> Result<bool, Trouble> {
+    if unbound::delete_if_unfit(cx, live, wanted, pod).await.map_err(|error| unreachable(manifest, &error))? {
+        return Ok(true);
     }
-    request(&claims, &live, &wanted).await?;
+    let Some(size) = requested(wanted).filter(|size| is_smaller(live, size)) else { return Ok(false) };
+    request(&Api::namespaced(cx.client.clone(), &manifest.namespace), live, &size).await?;
     Ok(true)
 }
 
-/// Grows the claims that are smaller than the templates of their StatefulSet: retained ones, and those that were not
-/// bound when the templates grew.
+/// Adapts the claims that differ from the templates of their StatefulSet: retained ones, and those that were not bound
+/// when the templates changed.
 pub async fn catch_up(cx: &Context, manifest: &Manifest) -> Result<(), Trouble> {
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), &manifest.namespace);
     let cluster = manifest.label(labels::CLUSTER).unwrap_or_default();
@@ -57,12 +69,14 @@ pub async fn catch_up(cx: &Context, manifest: &Manifest) -> Result<(), Trouble> 
         let is_behind = |key: &ObjectKey, object: &Observed| {
             is_of(&key.name, &prefix)
                 && !object.deleting
-                && capacity(object).is_some_and(|is| is.value() < wanted.value())
+                && (capacity(object).is_some_and(|is| is.value() < wanted.value())
+                    || object.claim.as_ref().is_some_and(|claim| unbound::may_be_unfit(claim, &template)))
         };
         for (key, _) in cx.objects.of_cluster(&manifest.namespace, cluster, is_behind) {
             let live = claims.get_opt(&key.name).await.map_err(|error| unreachable(manifest, &error))?;
-            if let Some(live) = live.filter(|live| is_smaller(live, &wanted)) {
-                request(&claims, &live, &wanted).await?;
+            if let Some(live) = live {
+                let pod = key.name.strip_prefix(&format!("{}-", template.name_any()));
+                adapt(cx, manifest, &live, &template, pod).await?;
             }
         }
     }

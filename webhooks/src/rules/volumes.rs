@@ -142,7 +142,7 @@ fn check_size(kept: &KeptVolume<'_>, field: Option<&Path<'_>>, report: &mut Repo
 }
 
 rule!(
-    /// The StorageClass and the access modes of a volume cannot change, since a claim's are immutable.
+    /// The StorageClass and the access modes of a volume cannot change once its claim is bound.
     U06 = cluster: class_and_modes, child: class_and_modes_of_child
 );
 
@@ -157,27 +157,31 @@ fn class_and_modes_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
 fn check_class_and_modes(kept: &KeptVolume<'_>, report: &mut Reporter<'_>) {
     let KeptVolume { new, old, path, .. } = kept;
     let (new_class, old_class) = (&new.claim.storage_class_name, &old.claim.storage_class_name);
-    // Nothing changes if the existing claims already have this class, or if there are none.
-    if new_class != old_class && !kept.all_claims(|claim| claim.storage_class == *new_class) {
+    // The operator replaces claims that are not bound, but does not know which class is the default.
+    let has_class =
+        |claim: &Claim| claim.storage_class == *new_class || (!claim.bound && new_class.is_some());
+    if new_class != old_class && !kept.all_claims(has_class) {
         let name = |class: &Option<String>| match class.as_deref() {
             None => "the default class".to_owned(),
             Some("") => "no class".to_owned(),
             Some(class) => quote(class),
         };
+        let remedy = if kept.all_claims(|claim| !claim.bound) { "name the class" } else { new.other_way() };
         let message = format!(
-            "the class of an existing volume cannot change from {} to {}; add a pool with the new class instead",
+            "the class of an existing volume cannot change from {} to {}; {remedy} instead",
             name(old_class),
             name(new_class)
         );
         report.error(path().field("storageClassName"), Reason::Forbidden, name(new_class), message);
     }
     let (new_modes, old_modes) = (sorted(&new.claim.access_modes), sorted(&old.claim.access_modes));
-    let has_modes = |claim: &Claim| sorted(&claim.access_modes) == new_modes;
+    let has_modes = |claim: &Claim| !claim.bound || sorted(&claim.access_modes) == new_modes;
     if new_modes != old_modes && !new_modes.is_empty() && !kept.all_claims(has_modes) {
         let message = format!(
-            "the access modes of an existing volume cannot change from {} to {}; add a pool with the new modes instead",
+            "the access modes of an existing volume cannot change from {} to {}; {} instead",
             old_modes.join(", "),
-            new_modes.join(", ")
+            new_modes.join(", "),
+            new.other_way()
         );
         report.error(path().field("accessModes"), Reason::Forbidden, new_modes.join(" "), message);
     }
@@ -303,6 +307,15 @@ impl<'v> Volume<'v> {
     /// The cell whose etcd has the volume.
     pub fn cell(&self) -> Option<&'v str> {
         if let VolumeIdentity::Etcd { cell } = self.identity { cell } else { None }
+    }
+
+    /// The way to other volumes, if these cannot change.
+    fn other_way(&self) -> &'static str {
+        match self.identity {
+            VolumeIdentity::Pool { .. } => "add a pool with such volumes",
+            VolumeIdentity::Backup { .. } => "move the backups to a bucket",
+            VolumeIdentity::Etcd { .. } => "keep the former value",
+        }
     }
 
     /// True for a backup volume.

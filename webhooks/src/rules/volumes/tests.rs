@@ -341,7 +341,8 @@ fn storage_class_and_access_modes_cannot_change() {
         let found = |claims| found("U06", &new, Some(&small()), &Claims(claims));
         assert!(found(Known::Yes(vec![])).is_empty(), "{change:?}");
         assert_eq!(found(Known::NotYet).len(), 1, "{change:?}");
-        assert_eq!(found(Known::Yes(vec![claim(false, "10Gi")])).len(), 1, "{change:?}");
+        assert!(found(Known::Yes(vec![claim(false, "10Gi")])).is_empty(), "{change:?}");
+        assert_eq!(found(Known::Yes(vec![claim(false, "10Gi"), claim(true, "10Gi")])).len(), 1, "{change:?}");
     }
     let claims = Claims(Known::Yes(vec![claim(true, "10Gi")]));
     let to = |name: &str| edited(small(), &class(json!(name)));
