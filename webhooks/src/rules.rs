@@ -46,6 +46,7 @@ mod standalone;
 mod standby_limits;
 mod statement_timeouts;
 mod storage;
+mod survival;
 pub mod text;
 mod topology;
 mod topology_moves;
@@ -223,4 +224,6 @@ pub const WARNINGS: &[Rule] = &[
     availability::W07,
     availability::W08,
     availability::W09,
+    survival::W36,
+    survival::W35,
 ];

@@ -17,6 +17,13 @@ fn more_instances(cluster: &mut Value) {
     pool(cluster, 0)["replicas"] = json!(3);
 }
 
+/// Keeps only the first cell, and the short form's pools there.
+fn one_cell(cluster: &mut Value) {
+    cluster["spec"]["cells"]["templates"].as_array_mut().unwrap().pop();
+    cluster["spec"]["databases"]["templates"].as_array_mut().unwrap().pop();
+    entries(cluster).as_array_mut().unwrap().pop();
+}
+
 fn backed_up(cluster: &mut Value) {
     let volume = volume(cluster).clone();
     cluster["spec"]["backup"] = json!({"filesystem": {"volumeClaimTemplate": volume}});
@@ -142,6 +149,21 @@ pub const CREATED: &[Warned] = &[
         |c| pool(c, 0)["replicas"] = json!(11),
         "\"full/default\" has 12 instances, but only 10 standbys can follow a primary: raise max_wal_senders",
         |c| pool(c, 0)["replicas"] = json!(10),
+    ),
+    ("W35", nothing, "use three cells: writes of \"short/default\" can stop with cell \"zone-a\"", |c| {
+        push(&mut c["spec"]["cells"]["templates"], json!({"name": "zone-c", "spec": {}}));
+        let volume = volume(c).clone();
+        let one = |cell, role: &str| json!({"cell": cell, role: {"dataVolumeClaimTemplate": volume}});
+        *entries(c) = json!([one("zone-a", "primary"), one("zone-b", "replica"), one("zone-c", "replica")]);
+    }),
+    (
+        "W36",
+        |c| {
+            one_cell(c);
+            c["spec"]["orchestrator"] = json!({"spec": {"replicas": 1}});
+        },
+        "no failover if the only orchestrator fails with the primary's node",
+        one_cell,
     ),
     (
         "W06",
@@ -318,7 +340,7 @@ pub const CREATED: &[Warned] = &[
         "database \"short\" will reuse retained data; to start empty, delete 1 volume, such as \"made\"",
         renamed,
     ),
-    ("W15", backed_up, "one node has the volume, so all 4 instances must run there", nothing),
+    ("W15", backed_up, "all 4 instances share a node, and fail with it", nothing),
     (
         "W15",
         |c| {

@@ -94,7 +94,7 @@ fn read_only_pools(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 /// The table groups of databases whose pools are all known.
-fn each_known_group<'c>(
+pub(super) fn each_known_group<'c>(
     cx: &'c ClusterContext<'c>,
 ) -> impl Iterator<Item = (&'c Database<'c>, &'c TableGroupSource<'c>)> {
     cx.new.groups().filter(move |(database, _)| {

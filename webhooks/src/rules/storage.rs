@@ -215,7 +215,7 @@ fn members_before(claims: &[Claim]) -> Option<i32> {
 }
 
 rule!(
-    /// A backup volume that one node can mount keeps all instances of its shard on that node.
+    /// A backup volume that one node can mount keeps all instances of its shard there, so writes stop with that node.
     W15 = cluster: unshared_backups
 );
 
@@ -243,7 +243,7 @@ fn unshared_backups(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             let problem = if zones.len() > 1 {
                 format!("one node has the volume, but pods run in zones {}", zones.join(" and "))
             } else {
-                format!("one node has the volume, so all {instances} instances must run there")
+                format!("all {instances} instances share a node, and fail with it")
             };
             // Names of zones may be long, so the advice is first.
             report.warn(format!("use [\"ReadWriteMany\"] for backups of {name}: {problem}"));

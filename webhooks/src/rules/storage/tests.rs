@@ -202,8 +202,7 @@ fn a_backup_volume_for_one_node_causes_a_warning() {
         let spec = json!({"placement": {"zone": zone}});
         vec![edit("/spec/cells/templates", &format!("/{cell}/spec"), spec)]
     };
-    let on_one_node = "use [\"ReadWriteMany\"] for backups of \"short/default\": one node has the volume, so all 4 instances must \
-                       run there";
+    let on_one_node = "use [\"ReadWriteMany\"] for backups of \"short/default\": all 4 instances share a node, and fail with it";
     create(
         "W15",
         &[

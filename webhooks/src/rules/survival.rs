@@ -1,0 +1,125 @@
+//! Warnings about layouts whose writes stop with one cell or one node. Other rules cover shards with fewer than three
+//! voters (W06), a single cell (W09), a single etcd (W08), and instances that share a node (W15).
+
+use std::collections::BTreeMap;
+
+use multigres_crds::kind::ChildKind;
+use multigres_crds::resolve::{orchestrators_per_cell, section_is_managed};
+use multigres_crds::v1alpha1::{DurabilityPolicy, PoolType};
+
+use crate::document::path::Path;
+use crate::engine::findings::Reporter;
+use crate::engine::rule::{ClusterContext, rule};
+use crate::report::quote;
+use crate::rules::availability::each_known_group;
+use crate::rules::text::table_group;
+
+rule!(
+    /// An election needs a majority of a shard's voters, and with `AT_LEAST_2` all but one, so a cell may have too many.
+    W35 = cluster: loss_of_a_cell
+);
+
+fn loss_of_a_cell(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    if cx.new.spec().cells.templates.len() < 2 {
+        return;
+    }
+    for (database, group) in each_known_group(cx) {
+        let mut cells: BTreeMap<&str, i32> = BTreeMap::new();
+        for pool in group.pools.iter().filter(|pool| pool.type_ == PoolType::Replica) {
+            *cells.entry(pool.cell).or_default() += pool.fields.replicas();
+        }
+        cells.retain(|_, voters| *voters > 0);
+        let voters: i32 = cells.values().sum();
+        let Some((cell, &most)) =
+            cells.iter().rev().max_by_key(|(_, voters)| **voters).filter(|_| voters >= 3)
+        else {
+            continue;
+        };
+        let policy = database.template.spec.durability_policy.unwrap_or_default();
+        let remedy = if cells.len() < 3 {
+            "use three cells"
+        } else if 2 * most >= voters {
+            "put fewer than half of the voters there"
+        } else if policy == DurabilityPolicy::AtLeast2 && most > 1 {
+            "use one voter per cell, or MULTI_CELL_AT_LEAST_2"
+        } else {
+            continue;
+        };
+        let shard = table_group(&database.template.name, group.name);
+        report.warn(format!("{remedy}: writes of {shard} can stop with cell {}", quote(cell)));
+    }
+}
+
+rule!(
+    /// The only orchestrator may fail together with the primary's node, and Kubernetes does not replace it then.
+    W36 = cluster: loss_of_a_node
+);
+
+fn loss_of_a_node(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    let spec = cx.new.spec();
+    if spec.cells.templates.len() == 1
+        && !cx.new.databases.is_empty()
+        && section_is_managed(spec, ChildKind::MultiOrch)
+        && cx.new.knows(&Path::new("spec.orchestrator"))
+        && orchestrators_per_cell(spec) == 1
+    {
+        report.warn("no failover if the only orchestrator fails with the primary's node: set orchestrator.spec.replicas to 2");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use crate::engine::testing::create;
+    use crate::testing::{FULL, SHORT, edit, volume};
+
+    #[test]
+    fn a_cell_without_which_no_election_succeeds_is_named() {
+        const MULTI: &str = "MULTI_CELL_AT_LEAST_2";
+        for (voters, policy, remedy) in [
+            (&[1, 1, 1][..], "AT_LEAST_2", None),
+            (&[1, 1, 1], MULTI, None),
+            (&[2, 2, 2], MULTI, None),
+            (&[2, 2, 1], MULTI, None),
+            // W06 warns.
+            (&[1, 1], MULTI, None),
+            (&[2, 2, 2], "AT_LEAST_2", Some("use one voter per cell, or MULTI_CELL_AT_LEAST_2")),
+            (&[2, 1, 1], MULTI, Some("put fewer than half of the voters there")),
+            (&[3, 3], MULTI, Some("use three cells")),
+            (&[2, 1, 0], "AT_LEAST_2", Some("use three cells")),
+        ] {
+            let pool = |(replicas, cell): (&i32, &str)| json!({"type": "replica", "cell": cell, "replicas": replicas, "dataVolumeClaimTemplate": volume("1Gi")});
+            let pools: Value = voters.iter().zip(["a", "b", "c"]).map(pool).collect();
+            let edits = vec![
+                edit(SHORT, "/spec/pools", json!([])),
+                edit(FULL, "/spec/tableGroups/0/shardTemplate/pools", pools),
+                edit(FULL, "/spec/durabilityPolicy", json!(policy)),
+            ];
+            let warning =
+                remedy.map(|remedy| format!("{remedy}: writes of \"full/default\" can stop with cell \"a\""));
+            create("W35", &[(edits, warning.as_deref().as_slice())]);
+        }
+    }
+
+    #[test]
+    fn a_single_orchestrator_causes_a_warning() {
+        let one_cell = || edit("/spec/cells/templates", "/1", json!(null));
+        let newest = || edit("/spec", "/workloadRevision", json!(6));
+        let replicas =
+            |replicas: i32| edit("/spec", "/orchestrator", json!({"spec": {"replicas": replicas}}));
+        let warned: &[&str] = &[
+            "no failover if the only orchestrator fails with the primary's node: set orchestrator.spec.replicas to 2",
+        ];
+        create(
+            "W36",
+            &[
+                (vec![], &[]),
+                (vec![one_cell()], warned),
+                (vec![one_cell(), replicas(2)], &[]),
+                (vec![one_cell(), newest()], &[]),
+                (vec![one_cell(), newest(), replicas(1)], warned),
+            ],
+        );
+    }
+}
