@@ -1662,7 +1662,7 @@ spec:
                                       nullable: true
                                       type: string
                                     replicas:
-                                      description: "Members of etcd: 1, 3, 5 or 7. Default: 3. Cannot be changed."
+                                      description: "Members of etcd: 1, 3, 5 or 7. Default: 3."
                                       enum:
                                       - 1
                                       - 3
@@ -1673,9 +1673,6 @@ spec:
                                       minimum: 1.0
                                       nullable: true
                                       type: integer
-                                      x-kubernetes-validations:
-                                      - message: "replicas cannot be changed: changing etcd's membership is not implemented"
-                                        rule: self == oldSelf
                                     resources:
                                       description: CPU and memory of each member.
                                       nullable: true
@@ -1747,7 +1744,7 @@ spec:
                         nullable: true
                         type: string
                       postgres:
-                        description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.5`, or one that has pgBackRest and pgctld too."
+                        description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.7`, or one that has pgBackRest and pgctld too."
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -1798,7 +1795,7 @@ spec:
                           description: The database's settings.
                           properties:
                             backup:
-                              description: Backups of this database. Their location cannot be changed.
+                              description: Backups of this database.
                               nullable: true
                               properties:
                                 drill:
@@ -2105,7 +2102,7 @@ spec:
                                   nullable: true
                                   type: string
                                 postgres:
-                                  description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.5`, or one that has pgBackRest and pgctld too."
+                                  description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.7`, or one that has pgBackRest and pgctld too."
                                   maxLength: 512
                                   minLength: 1
                                   nullable: true
@@ -3568,7 +3565,7 @@ spec:
                                   nullable: true
                                   type: string
                                 resources:
-                                  description: CPU and memory of the exporter.
+                                  description: "CPU and memory of the exporter. Default: requests of 10m and 32Mi."
                                   nullable: true
                                   properties:
                                     limits:
@@ -5265,7 +5262,7 @@ spec:
                         maxProperties: 64
                         type: object
                       replicas:
-                        description: "Members of etcd: 1, 3, 5 or 7. Default: 3. Cannot be changed."
+                        description: "Members of etcd: 1, 3, 5 or 7. Default: 3."
                         enum:
                         - 1
                         - 3
@@ -5276,9 +5273,6 @@ spec:
                         minimum: 1.0
                         nullable: true
                         type: integer
-                        x-kubernetes-validations:
-                        - message: "replicas cannot be changed: changing etcd's membership is not implemented"
-                          rule: self == oldSelf
                       resources:
                         description: CPU and memory of each member.
                         nullable: true
@@ -6127,7 +6121,7 @@ spec:
                         maxProperties: 64
                         type: object
                       replicas:
-                        description: "Number of pods in each cell. Default: 1."
+                        description: "Number of pods in each cell. Default: 1, or 2 in a cluster with one cell."
                         format: int32
                         maximum: 3.0
                         minimum: 0.0
@@ -7755,7 +7749,7 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: "Members of etcd: 1, 3, 5 or 7. Cannot be changed."
+                description: "Members of etcd: 1, 3, 5 or 7."
                 enum:
                 - 1
                 - 3
@@ -7765,9 +7759,6 @@ spec:
                 maximum: 7.0
                 minimum: 1.0
                 type: integer
-                x-kubernetes-validations:
-                - message: "replicas cannot be changed: changing etcd's membership is not implemented"
-                  rule: self == oldSelf
               resources:
                 description: CPU and memory of each member.
                 properties:
@@ -7869,6 +7860,12 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              members:
+                description: Number of pods up to the last member with a vote, when etcd last answered. It follows `spec.replicas`.
+                format: int32
+                minimum: 0.0
+                nullable: true
+                type: integer
               observedGeneration:
                 description: Generation of the spec that this status describes. -1 until the operator has reconciled the object.
                 format: int64
@@ -11304,6 +11301,13 @@ spec:
                 - Unknown
                 nullable: true
                 type: string
+              topologyLostAt:
+                description: |-
+                  Time at which the operator last found the topology empty while gateways ran. They and the orchestrators restart
+                  then, because they would miss its later changes.
+                maxLength: 64
+                nullable: true
+                type: string
             type: object
         required:
         - spec
@@ -13593,6 +13597,7 @@ rules:
   - create
   - update
   - patch
+  - delete
 - apiGroups:
   - batch
   resources:
@@ -13659,6 +13664,12 @@ rules:
   - pods/log
   verbs:
   - get
+- apiGroups:
+  - ""
+  resources:
+  - events
+  verbs:
+  - list
 - apiGroups:
   - events.k8s.io
   resources:
@@ -13981,6 +13992,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
+  annotations:
+    admissions.enforcer/disabled: "true"
   labels:
     app.kubernetes.io/component: admission
     app.kubernetes.io/name: multigres-operator
@@ -14105,6 +14118,8 @@ webhooks:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
+  annotations:
+    admissions.enforcer/disabled: "true"
   labels:
     app.kubernetes.io/component: admission
     app.kubernetes.io/name: multigres-operator

@@ -48,6 +48,8 @@ pub enum EventReason {
     ScaledDown,
     /// The pooler of a removed instance was removed from the topology.
     PoolerRemoved,
+    /// The topology had lost the record of a running pooler, and the operator wrote it again.
+    PoolerRegistered,
     /// An instance that is no longer wanted was removed from the cohort, whose members elect the primary.
     CohortMemberRemoved,
     /// The orchestrators start in all cells, because the startup of the cluster is complete or took too long.

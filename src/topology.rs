@@ -51,7 +51,7 @@ pub use multigres_planner::backup::{Expiry, StoredBackup};
 pub use multigres_planner::etcd::{EtcdMember, MemberChange};
 pub use multigres_planner::roles::{HiddenFault, PoolerId, PoolerState, Role, Roles};
 pub use owner::Owner;
-pub use proto::multigres::Id;
+pub use proto::multigres::{Id, MultiPooler};
 pub use tenant::{Pods, Tenant};
 
 /// Number of attempts to write a key that others write at the same time.
@@ -142,6 +142,11 @@ pub trait Topology: Send + Sync + 'static {
 
     /// Removes the records that lead to the etcd of a cell, also from the roots of units that no longer exist.
     async fn forget_etcd(&self, _global: &Access, _address: &str) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    /// Completes the record of a running pooler from its status, and writes it unless one exists. Returns true if it did.
+    async fn register_pooler(&self, _global: &Access, _record: MultiPooler) -> Result<bool, Error> {
         Err(Error::Absent)
     }
 

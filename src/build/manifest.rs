@@ -81,6 +81,13 @@ impl Manifest {
         self.body["spec"]["replicas"] = replicas.into();
     }
 
+    /// Adds an annotation to the pod template, if there is one.
+    pub fn annotate_template(&mut self, key: &str, value: &str) {
+        if let Some(metadata) = self.body.pointer_mut("/spec/template/metadata") {
+            metadata["annotations"][key] = value.into();
+        }
+    }
+
     /// Sets a key of a ConfigMap.
     pub fn set_file(&mut self, name: &str, text: String) {
         self.body["data"][name] = text.into();

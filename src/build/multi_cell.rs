@@ -49,6 +49,11 @@ impl Build for MultiCell {
         annotate(&mut template, renewed::CERTIFICATE, certificate.and_then(|secret| secret.renewed.as_ref()));
         let certificate = self.status.as_ref().and_then(|status| status.internal_certificate.as_ref());
         internal_tls::annotate_renewal(&mut template, certificate);
+        annotate(
+            &mut template,
+            renewed::TOPOLOGY,
+            self.status.as_ref().and_then(|status| status.topology_lost_at.as_ref()),
+        );
         let deployment =
             deployment(metadata.clone(), spec.multi_gateway.replicas, labels.selector(), template);
         let policy = network_policy::clients_policy(

@@ -49,6 +49,7 @@ host    all             all             ::0/0           scram-sha-256
 /// Annotation with a digest of the configuration that PostgreSQL reads at startup.
 const CONFIGURATION_DIGEST: &str = "multigres.com/configuration";
 
+/// Mount path of the data volume.
 pub const POOLER_DIR: &str = "/data";
 /// A subdirectory of the volume, because a restore deletes it while the other files of the pooler must be kept.
 pub const PGDATA: &str = "/data/pg_data";

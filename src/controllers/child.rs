@@ -152,6 +152,8 @@ pub struct Memory {
     /// The moments at which this process first saw the deletions that wait. The deletion timestamp comes from another
     /// clock, which may differ by minutes.
     deletions: PerObject<Moment>,
+    /// The times at which cells found their topology empty, until their statuses have them.
+    pub(super) lost_topologies: PerObject<String>,
     /// Secrets that pods read only when they start.
     read_secrets: ReadSecrets,
     /// The same for the certificate of the components.
@@ -165,6 +167,7 @@ impl Memory {
         Self {
             foreign_roots: PerObject::new(memories, "foreign roots"),
             deletions: PerObject::new(memories, "partings"),
+            lost_topologies: PerObject::new(memories, "lost topologies"),
             read_secrets: ReadSecrets::new(memories, "read secrets"),
             internal_secrets: ReadSecrets::new(memories, "internal secrets"),
             credential_secrets: CredentialSecrets::new(memories),

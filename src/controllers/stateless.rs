@@ -12,7 +12,9 @@ use super::child::{
     Child, Pass, Report, StatusParts, TopologyRecord, own_fields, roots, startup_secrets, topology,
 };
 use super::context::Context;
+use super::lost_topology;
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
+use crate::build::renewed;
 use crate::status::{Requirement, Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite};
 
@@ -43,6 +45,11 @@ impl Child for MultiOrch {
     type Findings = ();
 
     async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> ((), Report) {
+        if let Some(time) = lost_topology::lost_at(self, cx) {
+            for manifest in &mut pass.wanted.manifests {
+                manifest.annotate_template(renewed::TOPOLOGY, &time);
+            }
+        }
         pass.apply(self, cx).await;
         let no_databases = self.spec.databases.is_empty().then(|| Requirement {
             met: Truth::Unknown,
@@ -79,6 +86,8 @@ pub struct CellFindings {
     topology: Option<Truth>,
     /// The Secret with the certificate of the gateways.
     certificate: Option<ReadSecret>,
+    /// Time at which the topology was last found empty.
+    topology_lost_at: Option<String>,
 }
 
 impl Child for MultiCell {
@@ -86,7 +95,10 @@ impl Child for MultiCell {
     type Findings = CellFindings;
 
     async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (CellFindings, Report) {
+        let has_run = !self.awaits_record(cx);
         pass.apply(self, cx).await;
+        let (topology_lost_at, is_pending) =
+            lost_topology::note(self, cx, has_run && pass.record == RecordWrite::Created);
         let has_own_topology = self.spec.topology.address != self.spec.global_topology.address;
         let (topology, out_of_space) = if has_own_topology {
             let (available, out_of_space) = topology::observe_external(cx, self, &self.spec.topology).await;
@@ -97,7 +109,7 @@ impl Child for MultiCell {
         let (certificate, expiring) = startup_secrets::certificate(self, cx).await;
         let before = self.status.as_ref().and_then(|status| status.certificate.as_ref());
         // Writing the status triggers no reconciliation, but the next one replaces gateways according to it.
-        let is_new = certificate.as_ref() != before;
+        let is_new = is_pending || certificate.as_ref() != before;
         let report = Report {
             troubles: out_of_space.into_iter().collect(),
             conditions: expiring.into_iter().collect(),
@@ -110,7 +122,7 @@ impl Child for MultiCell {
             },
             ..Report::default()
         };
-        (CellFindings { topology, certificate }, report)
+        (CellFindings { topology, certificate, topology_lost_at }, report)
     }
 
     fn topology_record(&self) -> Option<TopologyRecord<'_>> {
@@ -152,6 +164,7 @@ impl Child for MultiCell {
             ready_replicas: survey.ready(),
             service_name: self.spec.gateway_name(),
             certificate: findings.certificate,
+            topology_lost_at: findings.topology_lost_at,
             internal_certificate: parts.internal_certificate,
             rollout: survey.rollout(None),
         }

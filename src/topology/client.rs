@@ -139,6 +139,20 @@ impl Access {
         pooler.ok_or_else(|| Error::NotRegistered { what: format!("pooler {}", id.name) })
     }
 
+    /// Registers one of the tenant's poolers as it describes itself, unless it has a record.
+    async fn register(&self, record: MultiPooler) -> Result<bool, Error> {
+        let unknown = || Error::NotRegistered { what: format!("the pooler of pod {}", record.pod()) };
+        let answer = poolers::status(&Registered::pooler(record.clone(), self).ok_or_else(unknown)?).await?;
+        let id = answer.consensus_status.and_then(|consensus| consensus.id).ok_or_else(unknown)?;
+        let cell = self.cell(&id.cell).await?;
+        let (etcd, key) = (cell.etcd()?, pooler_key(&cell.root, &id));
+        // The record of the cell may lead anywhere.
+        root::check(&cell, &etcd).await?;
+        let record =
+            MultiPooler { id: Some(id), r#type: answer.status.unwrap_or_default().pooler_type, ..record };
+        etcd.put_if(&key, record.encode_to_vec(), 0).await
+    }
+
     /// Removes the registration of a pooler from a cell, if it is the tenant's. The record of the cell may lead anywhere.
     async fn deregister(&self, id: &Id) -> Result<(), Error> {
         let (etcd, key) = (self.etcd()?, pooler_key(&self.root, id));
@@ -306,6 +320,10 @@ impl Topology for Client {
 
     async fn roles(&self, global: &Access, shard: &MultiShardSpec) -> Roles {
         observe_roles(global, shard).await
+    }
+
+    async fn register_pooler(&self, global: &Access, record: MultiPooler) -> Result<bool, Error> {
+        global.register(record).await
     }
 
     async fn check_root(&self, access: &Access) -> Result<(), Error> {

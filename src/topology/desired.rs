@@ -1,6 +1,7 @@
 //! The records that the operator writes into the topology, and their keys.
 //!
-//! Pure: records are computed from child resources. All other records belong to the components.
+//! Pure: records are computed from child resources. All other records belong to the components, and that of
+//! a pooler is written only if it was lost.
 
 use multigres_crds::v1alpha1::{Backup, DurabilityPolicy as Durability, MultiCellSpec, MultiShardSpec};
 
@@ -8,9 +9,11 @@ use super::merge::{Owned, WireFields};
 use super::proto::multigres::backup_location::Location;
 use super::proto::multigres::id::ComponentType;
 use super::proto::multigres::{
-    BackupLocation, Cell, Database, DurabilityPolicy, FilesystemBackup, Id, QuorumType, S3Backup,
+    BackupLocation, Cell, Database, DurabilityPolicy, FilesystemBackup, Id, MultiPooler, QuorumType,
+    S3Backup, ShardKey,
 };
-use crate::build::BACKUP_PATH;
+use crate::build::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
+use crate::build::{BACKUP_PATH, PGDATA, POOLER_DIR};
 
 /// Key of the mark that names the owner of a root.
 pub fn mark_key(root: &str) -> String {
@@ -52,6 +55,25 @@ pub fn desired_cell(spec: &MultiCellSpec) -> Cell {
         name: spec.cell.clone(),
         server_addresses: spec.topology.address.split(',').map(str::to_owned).collect(),
         root: spec.topology.root_path.clone(),
+    }
+}
+
+/// The record of a serving pooler, without its id and its type, which the pooler knows.
+pub fn pooler_record(spec: &MultiShardSpec, hostname: String) -> MultiPooler {
+    let shard = spec.in_multigres();
+    let ports =
+        [("grpc", POOLER_GRPC), ("http", POOLER_HTTP), ("postgres", POSTGRES), ("pgbackrest", PGBACKREST)];
+    MultiPooler {
+        shard_key: Some(ShardKey {
+            database: shard.database.to_owned(),
+            table_group: shard.table_group.to_owned(),
+            shard: shard.shard.to_owned(),
+        }),
+        hostname,
+        port_map: ports.map(|(name, port)| (name.to_owned(), port)).into(),
+        pooler_dir: POOLER_DIR.to_owned(),
+        pg_data_dir: PGDATA.to_owned(),
+        ..MultiPooler::default()
     }
 }
 

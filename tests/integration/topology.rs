@@ -426,6 +426,7 @@ fn pooler(id: &Id, shard: &str, r#type: PoolerType) -> MultiPooler {
         hostname: "c-0.ns.svc.cluster.local".to_owned(),
         // Only root may listen on this port, so the pooler is unreachable.
         port_map: [("grpc".to_owned(), 1)].into(),
+        ..MultiPooler::default()
     }
 }
 

@@ -171,6 +171,11 @@ pub struct MultiCellStatus {
     /// The Secret with the certificate that the components of the cluster present to each other.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub internal_certificate: Option<ReadSecret>,
+    /// Time at which the operator last found the topology empty while gateways ran. They and the orchestrators restart
+    /// then, because they would miss its later changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub topology_lost_at: Option<String>,
     /// Progress of the current rollout. Absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<RolloutStatus>,

@@ -45,3 +45,17 @@ pub(super) fn departures(shard: &ShardState) -> Vec<Departure> {
     let former = shard.roles.former.iter().cloned().map(Departure::Former);
     shard.roles.members.iter().filter_map(departure).chain(former).collect()
 }
+
+/// The pods that serve and stay, but have no record in a topology that answers.
+pub(super) fn unregistered(shard: &ShardState) -> Vec<String> {
+    let expected = shard.pod_names();
+    let stays = |pod: &&Pod| {
+        pod.serving
+            && expected.contains(&pod.name)
+            && !pod.terminating
+            && !pod.is_left_behind
+            && !shard.is_leaving(pod)
+    };
+    let lost = |pod: &&Pod| shard.roles.has_all_records() && !shard.roles.members.contains_key(&pod.name);
+    shard.pods.iter().filter(stays).filter(lost).map(|pod| pod.name.clone()).collect()
+}

@@ -16,6 +16,8 @@ pub struct Decision {
     pub action: Option<Action>,
     /// Poolers that will not return. Removing them disrupts nothing.
     pub departures: Vec<Departure>,
+    /// Pods that serve, although the topology has no record of their pooler.
+    pub unregistered: Vec<String>,
     /// Replicas that are safe now for each pool's StatefulSet. Pools grow at once, but shrink by one instance at a
     /// time.
     pub replicas: BTreeMap<String, i32>,
@@ -84,6 +86,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
     ]);
 
     decision.departures = cohort::departures(shard);
+    decision.unregistered = cohort::unregistered(shard);
     let step = rollout.map(|step| step.map_or_else(|wait| wait, Wait::Step));
     decision.rollout_wait = decision.rollout_wait.or(step);
     decision.password_wait = password.and_then(Result::err);

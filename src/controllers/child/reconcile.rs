@@ -36,6 +36,8 @@ pub struct Pass<'a> {
     pub wanted: Wanted,
     /// The result so far.
     pub result: Application,
+    /// What was done to the topology record.
+    pub record: RecordWrite,
     standing: Standing,
 }
 
@@ -47,7 +49,7 @@ impl Pass<'_> {
             return;
         }
         let unrecorded = match &self.standing {
-            Standing::Owner => ensure_record(child, cx).await,
+            Standing::Owner => ensure_record(child, cx).await.map(|write| self.record = write).err(),
             Standing::Unverified(trouble) | Standing::Stopped(trouble) => Some(trouble.clone()),
         };
         let is_stopped = matches!(self.standing, Standing::Stopped(_));
@@ -77,8 +79,13 @@ async fn reconcile<K: Child>(child: &K, cx: &Context) -> Result<Option<Duration>
     }
     let built = child.build(&cx.environment);
     let standing = if child.paused() { Standing::Owner } else { roots::claim(child, cx).await };
-    let mut pass =
-        Pass { built: &built, wanted: Wanted::all(&built), result: Application::default(), standing };
+    let mut pass = Pass {
+        built: &built,
+        wanted: Wanted::all(&built),
+        result: Application::default(),
+        record: RecordWrite::Unchanged,
+        standing,
+    };
     let (findings, mut report) = child.pass(cx, &mut pass).await;
     let Application { troubles, immutable, uncached, .. } = pass.result;
     // Others may write the objects of a paused child, so the cache may never show the operator's last write.
@@ -118,18 +125,18 @@ async fn finalize<K: Child>(child: &K, cx: &Context) -> Result<Option<Duration>,
 }
 
 /// Writes the child's topology record, and publishes an Event if it had other values.
-async fn ensure_record<K: Child>(child: &K, cx: &Context) -> Option<Trouble> {
-    match child.ensure_record(cx).await {
-        Ok(RecordWrite::Unchanged) => {}
-        Ok(RecordWrite::Created) => tracing::info!("created the topology record"),
-        Ok(RecordWrite::Updated) => {
+async fn ensure_record<K: Child>(child: &K, cx: &Context) -> Result<RecordWrite, Trouble> {
+    let write = child.ensure_record(cx).await?;
+    match write {
+        RecordWrite::Unchanged => {}
+        RecordWrite::Created => tracing::info!("created the topology record"),
+        RecordWrite::Updated => {
             let note = format!("The topology record of {} was updated", child.name_any());
             let reason = EventReason::TopologyRecordWritten;
             cx.events.normal(&child.object_ref(&()), reason, note).await;
         }
-        Err(trouble) => return Some(trouble),
     }
-    None
+    Ok(write)
 }
 
 /// Writes the status of a child. Returns the time until the next attempt if the write is delayed.

@@ -21,6 +21,7 @@ use super::task::{Running, Task};
 use super::{failover, objects, status};
 use crate::controllers::child::{Pass, topology, volumes};
 use crate::controllers::context::Context;
+use crate::controllers::lost_topology;
 use crate::events::EventReason;
 use crate::metrics::RepairKind;
 use crate::observe::ObjectKey;
@@ -71,6 +72,9 @@ pub async fn act(
             tracing::warn!(trouble.message, "a pooler was not removed from the topology");
         }
     }
+    pass.result
+        .troubles
+        .extend(lost_topology::register_poolers(shard, cx, &decision.unregistered).await.err());
     let logins = logins::apply(shard, cx, &state.roles).await;
     let initialized = if restore.trouble.is_some() {
         Truth::False

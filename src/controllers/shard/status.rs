@@ -60,7 +60,11 @@ pub async fn report(
     let is_moving = matches!(decision.rollout_wait, Some(Wait::Move(..)));
     let is_restoring = restore.trouble.as_ref().is_some_and(|trouble| !trouble.lasting);
     let copies = copies::observe(shard, cx, is_restoring).await;
-    let polls = roles.has_poolers() || is_moving || restore.trouble.is_some() || copies.is_some();
+    let polls = roles.has_poolers()
+        || !(decision.unregistered.is_empty() || cx.topology.is_absent())
+        || is_moving
+        || restore.trouble.is_some()
+        || copies.is_some();
     let troubles = [
         locked_out(&shard.spec, roles, &expected),
         failed_check(shard, cx, roles),

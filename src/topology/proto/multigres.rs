@@ -163,6 +163,10 @@ pub struct MultiPooler {
         ::prost::alloc::string::String,
         i32,
     >,
+    #[prost(string, tag = "10")]
+    pub pooler_dir: ::prost::alloc::string::String,
+    #[prost(string, tag = "11")]
+    pub pg_data_dir: ::prost::alloc::string::String,
 }
 /// The registration of an orchestrator.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -190,6 +194,8 @@ pub struct StatusResponse {
 /// Status of a pooler's PostgreSQL.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Status {
+    #[prost(enumeration = "PoolerType", tag = "1")]
+    pub pooler_type: i32,
     /// Its replication from the primary, if it follows one.
     #[prost(message, optional, tag = "3")]
     pub replication_status: ::core::option::Option<StandbyReplicationStatus>,

@@ -35,8 +35,8 @@ fn says(name: &str, leader: &str, term: i64, subterm: i64) -> ObservedPooler {
         has_data_directory: true,
         postgres_running: true,
         postgres_status: if leads { PostgresStatus::Primary } else { PostgresStatus::Standby }.into(),
-        postgres_action: 0,
         postgres_ready: true,
+        ..Status::default()
     };
     let position = PoolerPosition { rule: Some(rule), ..PoolerPosition::default() };
     let consensus = ConsensusStatus {

@@ -11,7 +11,7 @@ use testbed::Node;
 
 use super::failover::primary;
 use crate::bench::{Bench, operator_is_scaled};
-use crate::cluster::{Seen, is_ready};
+use crate::cluster::{Cluster, Seen, is_ready};
 use crate::episode::Episode;
 use crate::report::Report;
 
@@ -39,6 +39,22 @@ pub async fn databases_survive_an_outage_of_etcd(bench: &mut Bench) -> anyhow::R
     episode.end(cluster).await
 }
 
+/// etcd loses all data. No instance restarts, the other components do, and the next failover needs no operator.
+pub async fn databases_survive_the_loss_of_etcd(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, node) = bench.cluster().await?;
+    let episode = Episode::begin(cluster, "all data of etcd lost").disrupting_none();
+    let of_etcd = "--selector=multigres.com/component=etcd";
+    cluster.show(&["delete", "pvc", of_etcd, "--wait=false"]).await?;
+    cluster.show(&["delete", "pod", of_etcd]).await?;
+    let others = "--selector=multigres.com/component in (multigateway,multiorch)";
+    let is_restarted =
+        r"--for=jsonpath={.spec.template.metadata.annotations.multigres\.com/topology-lost-at}";
+    cluster.show(&["wait", "deployments,statefulsets", others, is_restarted, "--timeout=4m"]).await?;
+    cluster.show(&["rollout", "status", "deployments,statefulsets", others, "--timeout=4m"]).await?;
+    episode.end(cluster).await?;
+    fails_over_without_the_operator(cluster, node).await
+}
+
 fn status_is_unknown(seen: &Seen) -> bool {
     seen.database().serving_writes != Truth::True && !seen.is("Ready", "True")
 }
@@ -47,6 +63,10 @@ fn status_is_unknown(seen: &Seen) -> bool {
 /// primary may come back.
 pub async fn a_failover_works_without_the_operator(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, node) = bench.cluster().await?;
+    fails_over_without_the_operator(cluster, node).await
+}
+
+async fn fails_over_without_the_operator(cluster: &Cluster, node: &Node) -> anyhow::Result<()> {
     let primary = primary(cluster).await?;
     scale_operator(node, &cluster.report, 0).await?;
     let episode = Episode::begin(cluster, "the primary's pod deleted, without the operator");

@@ -146,6 +146,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(plugin::kubectl_multigres_manages_a_database, "kubectl multigres manages a database"),
     scenario!(failures::databases_survive_a_kubelet_restart, "The kubelet is killed"),
     long!(failures::databases_survive_an_outage_of_etcd, "etcd is unreachable for a minute"),
+    long!(failures::databases_survive_the_loss_of_etcd, "etcd loses all data"),
     long!(failures::a_failover_works_without_the_operator, "A failover without the operator"),
     long!(password::a_changed_password_is_applied, "The superuser's password is changed"),
     long!(password::a_quorum_with_a_wrong_password_recovers, "A wrong password for two of three instances"),

@@ -1241,6 +1241,13 @@ spec:
                 - Unknown
                 nullable: true
                 type: string
+              topologyLostAt:
+                description: |-
+                  Time at which the operator last found the topology empty while gateways ran. They and the orchestrators restart
+                  then, because they would miss its later changes.
+                maxLength: 64
+                nullable: true
+                type: string
             type: object
         required:
         - spec

@@ -252,3 +252,23 @@ fn a_pooler_departs_once_its_pod_is_gone_or_has_ended() {
         assert_eq!(departures, Vec::from_iter(expected.cloned()), "{index}");
     }
 }
+
+#[test]
+fn only_pods_that_serve_and_stay_are_registered_again() {
+    let cases: [(&str, Change, &[&str]); 7] = [
+        ("its record is lost", |_| {}, &["a-0"]),
+        ("another pooler is silent", |shard| shard.roles.unseen.push(Roles::unseen_pooler("b-0")), &["a-0"]),
+        ("a topology is silent", |shard| shard.roles.unseen.push("cell a".to_owned()), &[]),
+        ("it starts", |shard| shard.named("a-0").serving = false, &[]),
+        ("it ends", |shard| shard.named("a-0").terminating = true, &[]),
+        ("it is in another root", |shard| shard.named("a-0").is_left_behind = true, &[]),
+        ("the shard is paused", |shard| shard.is_paused = true, &[]),
+    ];
+    for (what, change, expected) in cases {
+        let mut passes = Passes::new(shard(), |shard| {
+            shard.roles.members.remove("a-0");
+            change(shard);
+        });
+        assert_eq!(passes.at(0).unregistered, expected, "{what}");
+    }
+}
