@@ -128,11 +128,9 @@ async fn session(gateways: &[Gateway]) -> anyhow::Result<Client> {
 async fn work(client: usize, gateway: Gateway, record: Arc<Mutex<Record>>) {
     loop {
         if let Ok(session) = gateway.connect().await {
-            while write(client, &session, &record).await {
+            // A fault that begins in the pause meets a write.
+            while write(client, &session, &record).await && read(&session, &record).await {
                 sleep(PAUSE).await;
-                if !read(&session, &record).await {
-                    break;
-                }
             }
         }
         sleep(PAUSE).await;

@@ -144,7 +144,7 @@ pub async fn lose_volume(cluster: &Cluster, pod: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// What pgBackRest has logged during the first copy of an instance.
+/// The log of pgBackRest from the first copy of an instance.
 pub async fn copy_log(cluster: &Cluster, pod: &str) -> anyhow::Result<String> {
     cluster.kubectl(&["logs", pod, "--container=copy-data"]).await
 }

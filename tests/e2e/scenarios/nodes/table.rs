@@ -11,7 +11,7 @@ const HEAD: &str = "\
 |---|--:|--:|--:|--:|--:|--:|--:|--:|
 ";
 
-/// What the clients saw from the start of a fault until everything had recovered.
+/// The results of the clients from the start of a fault until everything had recovered.
 #[derive(Debug)]
 pub struct Row {
     pub fault: Fault,

@@ -52,7 +52,7 @@ async fn responds(port: u16) -> bool {
         .is_ok_and(|answer| answer.is_ok_and(|answer| answer.contains("true")))
 }
 
-/// Whether a program on a worker can connect to the API server.
+/// True if a program on a worker can connect to the API server.
 async fn reaches_the_api_server(node: &Node, worker: usize) -> bool {
     let mut connect = Command::new("timeout");
     connect.args(["3", "bash", "-c", "exec 3<>/dev/tcp/10.96.0.1/443"]);
@@ -66,7 +66,7 @@ async fn stray_packets(node: &Node, worker: usize) -> anyhow::Result<u32> {
     Ok(line.and_then(|line| line.split(' ').nth(2)).context("no counter")?.parse()?)
 }
 
-/// Whether a single packet of one worker arrives at another.
+/// True if a single packet of one worker arrives at another.
 async fn arrives(node: &Node, from: usize, to: usize) -> anyhow::Result<bool> {
     let before = stray_packets(node, to).await?;
     let send = format!("echo >/dev/udp/10.88.{}.10/9; sleep 0.5", to + 1);
