@@ -44,10 +44,14 @@ pub struct Findings {
 pub async fn report(
     shard: &MultiShard,
     cx: &Context,
-    Seen { state, rewritten: containers, .. }: Seen,
+    Seen { mut state, rewritten: containers, .. }: Seen,
     decision: Decision,
     Done { restore, logins, initialized, backups }: Done,
 ) -> (Findings, Report) {
+    // A pooler without a record was not asked, and may be the primary.
+    if !decision.unregistered.is_empty() && state.roles.primary.is_none() {
+        state.roles.serving_writes = Truth::Unknown;
+    }
     let (roles, expected) = (&state.roles, state.pod_names());
     let ready = state.pods.iter().filter(|pod| pod.ready).count();
     cx.shards.facts.update(shard.uid_str(), |facts| {
