@@ -118,7 +118,13 @@ pub fn reconciling(progressing: &ConditionState, stalled: &ConditionState) -> Co
 
 fn progress(survey: &Survey, circumstances: &Circumstances) -> Option<(Reason, String)> {
     if let Some(trouble) = circumstances.troubles.iter().find(|trouble| !trouble.lasting) {
-        return Some((trouble.reason, trouble.message.clone()));
+        return Some(match &circumstances.awaits {
+            // A pod may wait for a node for long, and must not hide the pending work meanwhile.
+            Some((reason, work)) if trouble.reason == Reason::PodCannotStart => {
+                (*reason, format!("{work}. {}", trouble.message))
+            }
+            _ => (trouble.reason, trouble.message.clone()),
+        });
     }
     if let Some(missing) = survey.missing.first() {
         return Some((Reason::Creating, format!("{missing} does not exist yet")));
@@ -288,6 +294,21 @@ mod tests {
                 (Truth::True, "AwaitingTopology")
             );
         }
+    }
+
+    #[test]
+    fn a_pod_that_waits_for_a_node_does_not_hide_pending_work() {
+        let circumstances = Circumstances {
+            troubles: vec![Trouble::passing(Reason::PodCannotStart, "No node fits.")],
+            awaits: Some((Reason::AwaitingQuorum, "too few follow".to_owned())),
+            ..Circumstances::default()
+        };
+        let conditions = child_conditions(&survey(COMPLETE), &circumstances);
+        assert_eq!(
+            [conditions[0].reason, conditions[1].reason],
+            [Reason::PodCannotStart, Reason::AwaitingQuorum]
+        );
+        assert_eq!(conditions[1].message, "too few follow. No node fits.");
     }
 
     #[test]
