@@ -168,14 +168,16 @@ databases() {
     show kubectl -n multigres wait --for=condition=Ready mgc/two-cells --timeout 5m
     show kubectl -n multigres get multigres
     say "Running SQL through the gateway"
+    kubectl -n multigres run client --image=localhost/multigres/pgctld:v0.1.0 -- sleep infinity >/dev/null
+    kubectl -n multigres wait --for=condition=Ready pod/client --timeout 2m >/dev/null
     connection=$(kubectl -n multigres get secret -l multigres.com/database=users_db -o name | grep connection)
     sql "create table users (id int primary key, name text); insert into users values (1, 'Ada')"
     sql 'select * from users'
 }
 
-# psql is in the gateway's image, and the operator has created a Secret with the connection settings.
+# psql runs in a pod of its own. The operator has created a Secret with the connection settings.
 uri='{{.data.uri | base64decode}}'
-psql=(kubectl -n multigres exec -i deploy/two-cells-multigateway-us-east-1 -- psql)
+psql=(kubectl -n multigres exec -i client -- psql)
 sql() {
     printf '\n$ psql "$uri" -c "%s"\n' "$1"
     "${psql[@]}" "$(kubectl -n multigres get "$connection" -o go-template="$uri")" -c "$1"

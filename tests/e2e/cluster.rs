@@ -197,13 +197,14 @@ impl Cluster {
         format!("postgresql://postgres@/{}?host=/data/pg_sockets", self.manifest.database)
     }
 
+    /// Runs a command in the container of PostgreSQL.
     pub async fn exec(&self, pod: &str, command: &[&str]) -> anyhow::Result<String> {
-        self.kubectl(&[&["exec", pod, "-c", "multipooler", "--"], command].concat()).await
+        self.kubectl(&[&["exec", pod, "-c", "pgctld", "--"], command].concat()).await
     }
 
     /// Runs a script in the container of PostgreSQL.
     pub async fn shell_beside_postgres(&self, pod: &str, script: &str) -> anyhow::Result<String> {
-        self.kubectl(&["exec", pod, "-c", "pgctld", "--", "sh", "-c", script]).await
+        self.exec(pod, &["sh", "-c", script]).await
     }
 
     pub fn api<K>(&self) -> Api<K>

@@ -109,18 +109,7 @@ pub async fn shared_gateways_are_separated(bench: &mut Bench) -> anyhow::Result<
         let pod = primary(node, database, "").await?;
         kubectl
             .must([
-                "-n",
-                NAMESPACE,
-                "exec",
-                &pod,
-                "-c",
-                "multipooler",
-                "--",
-                "sh",
-                "-c",
-                LOCAL_SQL,
-                database,
-                &sql,
+                "-n", NAMESPACE, "exec", &pod, "-c", "pgctld", "--", "sh", "-c", LOCAL_SQL, database, &sql,
             ])
             .await?;
     }

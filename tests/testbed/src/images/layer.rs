@@ -13,7 +13,7 @@ use crate::command::run;
 use crate::packages;
 use crate::state::absent_is_fine;
 
-/// A slim Debian with PostgreSQL.
+/// A slim Debian.
 #[derive(Debug)]
 pub struct Debian {
     suite: &'static str,
@@ -24,12 +24,20 @@ pub struct Debian {
     updates: &'static str,
 }
 
-/// The base of the images of Multigres.
+/// The base of the image with Multigres' components. It has no PostgreSQL, and user 999 has no name. The published one is
+/// Debian 12, whose own pgBackRest is too old.
 pub const MULTIGRES: Debian = Debian {
     suite: "trixie",
-    packages: "postgresql-17,pgbackrest,procps,ca-certificates,locales",
+    packages: "pgbackrest,procps,ca-certificates",
     setup: include_str!("rootfs.sh"),
     updates: "",
+};
+
+/// The base of the image with pgctld: that of PostgreSQL, and pgBackRest.
+pub const PGCTLD: Debian = Debian {
+    packages: "postgresql-17,pgbackrest,procps,ca-certificates,locales",
+    setup: concat!(include_str!("official.sh"), include_str!("rootfs.sh")),
+    ..MULTIGRES
 };
 
 /// PostgreSQL 15 of Debian 12, with the directories of the official images.
@@ -59,7 +67,7 @@ pub struct Layer {
 /// The layer with a Debian.
 pub fn debian(base: &Debian) -> anyhow::Result<Layer> {
     let key = cache::key([base.suite, base.packages, base.setup, base.updates]);
-    kept(&format!("debian-{key}"), "the base of the images (Debian with PostgreSQL)", |tar| {
+    kept(&format!("debian-{key}"), &format!("Debian with {}", base.packages), |tar| {
         let rootfs = tar.with_extension("rootfs");
         absent_is_fine(fs::remove_dir_all(&rootfs))?; // of a process that was interrupted
         bootstrap(base, &rootfs)?;

@@ -49,6 +49,8 @@ struct Settings {
     env: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     entrypoint: Vec<String>,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    stop_signal: String,
 }
 
 /// Images whose layers are built.
@@ -80,7 +82,8 @@ impl Image {
     /// `localhost/multigres/pgctld:v0.1.0`. The tag `v0.1.0-b` is the same image, for upgrades.
     pub fn pgctld() -> Self {
         Self::new("pgctld", ["v0.1.0", "v0.1.0-b"])
-            .on_debian(&layer::MULTIGRES, "999")
+            .on_debian(&layer::PGCTLD, "postgres")
+            .like_official("17")
             .with(Source::Tool(&PGCTLD), "usr/local/bin/pgctld")
     }
 
@@ -124,15 +127,20 @@ impl Image {
     }
 
     fn postgres(base: &'static Debian, major: &str, tag: &str) -> Self {
-        let mut image = Self::new("postgres", []).named(&format!("docker.io/library/postgres:{tag}"));
+        let image = Self::new("postgres", []).named(&format!("docker.io/library/postgres:{tag}"));
+        image.on_debian(base, "").like_official(major)
+    }
+
+    /// Adds the settings of the official images of PostgreSQL.
+    fn like_official(mut self, major: &str) -> Self {
         let path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-        image.settings.env = vec![
+        self.settings.env = vec![
             format!("PATH={path}:/usr/lib/postgresql/{major}/bin"),
             "LANG=en_US.utf8".to_owned(),
             "PGDATA=/var/lib/postgresql/data".to_owned(),
         ];
-        image.base = Some(base);
-        image
+        "SIGINT".clone_into(&mut self.settings.stop_signal);
+        self
     }
 
     /// Removes a file from the image. Its path has `.wh.` before the name, which hides the file in lower layers.
@@ -179,7 +187,6 @@ impl Image {
     fn on_debian(mut self, base: &'static Debian, user: &str) -> Self {
         self.base = Some(base);
         user.clone_into(&mut self.settings.user);
-        self.settings.env.push("LANG=en_US.UTF-8".to_owned());
         self
     }
 
