@@ -29,6 +29,12 @@ impl Cgroups {
         Ok(created)
     }
 
+    /// Removes their children, as a reboot does. A kubelet would spend ten seconds on each one without a container.
+    pub fn empty(&self) -> io::Result<()> {
+        drop(Self(self.0.clone()));
+        self.0.iter().try_for_each(|group| create(group))
+    }
+
     /// Paths of the groups.
     pub fn paths(&self) -> &[PathBuf] {
         &self.0

@@ -38,7 +38,7 @@ pub struct Worker {
     /// The forwarded ports, which outlast the worker's network.
     ways: Vec<(TcpListener, SocketAddr)>,
     pub(super) machine: Machine,
-    _cgroups: Cgroups,
+    cgroups: Cgroups,
     host: Host,
     fault: Option<NodeFault>,
 }
@@ -59,8 +59,7 @@ impl Worker {
         // The group is below that of the control plane's node, whose supervisor removes it after a crash.
         let cgroups = Cgroups::create(&host.cgroup)?;
         let machine = Machine::new(state, ProcessGroup::new(None)?);
-        let mut worker =
-            Self { tunnel: None, ways: Vec::new(), machine, _cgroups: cgroups, host, fault: None };
+        let mut worker = Self { tunnel: None, ways: Vec::new(), machine, cgroups, host, fault: None };
         worker.boot(&control_plane.machine).await?;
 
         let Self { machine, host, .. } = &mut worker;
@@ -136,6 +135,7 @@ impl Worker {
     pub(super) async fn recover(&mut self, router: &Machine) -> anyhow::Result<()> {
         match self.fault.take().with_context(|| format!("{} has not failed", self.name()))? {
             NodeFault::Killed => {
+                self.cgroups.empty()?;
                 self.boot(router).await?;
                 network::mend(router, &self.host).await?;
                 self.host.start_proxy(&mut self.machine).await
