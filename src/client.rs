@@ -115,13 +115,18 @@ impl Clients {
 /// Reads the connection settings. Without a file, they are those of KUBECONFIG or `~/.kube/config`. Without a context,
 /// they are those of the current one, and inside a pod those of its ServiceAccount.
 pub async fn read(path: Option<&Path>, context: Option<&str>) -> anyhow::Result<Config> {
-    let kubeconfig = match (path, context) {
-        (None, None) => match Kubeconfig::read() {
-            Ok(kubeconfig) if kubeconfig.current_context.is_some() => kubeconfig,
-            _ => return Config::infer().await.context("no kubeconfig and not in a cluster"),
-        },
-        (None, Some(_)) => Kubeconfig::read().context("kubeconfig")?,
-        (Some(path), _) => Kubeconfig::read_from(path).with_context(|| path.display().to_string())?,
+    match read_kubeconfig(path, context).await {
+        Err(error) if path.is_none() && context.is_none() => {
+            Config::incluster().map_err(|_| error.context("no kubeconfig and not in a cluster"))
+        }
+        result => result,
+    }
+}
+
+async fn read_kubeconfig(path: Option<&Path>, context: Option<&str>) -> anyhow::Result<Config> {
+    let kubeconfig = match path {
+        None => Kubeconfig::read().context("kubeconfig")?,
+        Some(path) => Kubeconfig::read_from(path).with_context(|| path.display().to_string())?,
     };
     if let Some(context) = context {
         check_context(context, &kubeconfig)?;
