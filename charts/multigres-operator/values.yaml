@@ -39,6 +39,9 @@ crds:
 rbac:
   # Add permissions for Multigres clusters to the Kubernetes roles view, edit and admin.
   aggregateClusterRoles: true
+  # Add the verb delete for Secrets, Deployments and MultiAdmins. API servers with OwnerReferencesPermissionEnforcement,
+  # as on OpenShift, demand it before the operator may change their owner.
+  changeOwners: false
 
 serviceAccount:
   # False: use an existing ServiceAccount. The chart binds the permissions to it.

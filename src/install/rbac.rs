@@ -43,7 +43,11 @@ fn service_account(installation: &Installation) -> Value {
 
 /// The `ClusterRole` of the operator. If `everywhere` is true, it includes the permissions in all namespaces.
 fn cluster_role(installation: &Installation, everywhere: bool) -> Value {
-    let rules = if everywhere { [namespaced_rules(), cluster_rules()].concat() } else { cluster_rules() };
+    let rules = if everywhere {
+        [granted_in_namespaces(installation), cluster_rules()].concat()
+    } else {
+        cluster_rules()
+    };
     role("ClusterRole", &json!({ "name": installation.name(), "labels": installation.labels() }), &rules)
 }
 
@@ -59,7 +63,7 @@ fn role_and_bindings(installation: &Installation) -> [Value; 3] {
 fn namespaced(installation: &Installation, watched: &str) -> [Value; 2] {
     let mut metadata = installation.metadata(&format!("{}-clusters", installation.name()));
     metadata["namespace"] = json!(watched);
-    let role = role("Role", &metadata, &namespaced_rules());
+    let role = role("Role", &metadata, &granted_in_namespaces(installation));
     [role.clone(), binding(installation, &role)]
 }
 
@@ -102,7 +106,8 @@ fn people(installation: &Installation) -> Vec<Value> {
 /// The rules of all roles, for the chart.
 pub(super) fn rules() -> Value {
     let people: Value = rules_of_people().into_iter().collect();
-    json!({ "cluster": cluster_rules(), "namespaced": namespaced_rules(), "own": own_rules(&[AUTHORITY]), "people": people })
+    json!({ "cluster": cluster_rules(), "namespaced": namespaced_rules(), "owners": owner_rules(),
+ "own": own_rules(&[AUTHORITY]), "people": people })
 }
 
 fn rules_of_people() -> [(&'static str, Vec<Value>); 3] {
@@ -138,6 +143,18 @@ fn cluster_rules() -> Vec<Value> {
         own_webhooks(),
         own_crds(),
     ]
+}
+
+fn granted_in_namespaces(installation: &Installation) -> Vec<Value> {
+    let for_owners = installation.values.rbac.change_owners.then(owner_rules);
+    namespaced_rules().into_iter().chain(for_owners.into_iter().flatten()).collect()
+}
+
+/// Where OwnerReferencesPermissionEnforcement is on, a change of an object's owner needs the permission to delete it. The
+/// operator never deletes these kinds.
+fn owner_rules() -> [Value; 3] {
+    [("", "secrets"), ("apps", "deployments"), (GROUP, &ChildKind::MultiAdmin.plural())]
+        .map(|(group, kind)| rule(group, &[kind], &["delete"]))
 }
 
 /// Permissions in each namespace with clusters.

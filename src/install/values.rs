@@ -76,7 +76,7 @@ section!(ImageParts {
 });
 section!(Log { level: String, format: Format });
 section!(Crds { create: bool });
-section!(Rbac { aggregate_cluster_roles: bool });
+section!(Rbac { aggregate_cluster_roles: bool, change_owners: bool });
 section!(ServiceAccount { create: bool, name: String, annotations: Texts });
 section!(Webhook {
     port: u16,

@@ -63,6 +63,11 @@ fn every_value_has_the_same_effect_in_the_chart_and_the_manifests_command() {
             Value::Null,
         ),
         (
+            json!({ "rbac": { "changeOwners": true }, "watchNamespaces": ["shop"] }),
+            ("Role/shop/multigres-operator-clusters", "/rules/20".to_owned()),
+            json!({ "apiGroups": [""], "resources": ["secrets"], "verbs": ["delete"] }),
+        ),
+        (
             json!({ "rbac": { "aggregateClusterRoles": false } }),
             ("ClusterRole//multigres-operator-edit", String::new()),
             Value::Null,

@@ -62,7 +62,9 @@ impl Bench {
         let domains = vec![(scenarios::proposal::DOMAIN.to_owned(), scenarios::external::ETCD.to_owned())];
         let options = NodeOptions { images, crds, audit_log, domains, ..options };
         let node = Node::start(options).await?;
-        let manifests = output(&operator, &["manifests", "--image", OPERATOR_IMAGE])?;
+        let values: &[&str] =
+            if earlier_build().is_some() { &[] } else { &["--values", testbed::CHANGE_OWNERS] };
+        let manifests = output(&operator, &[&["manifests", "--image", OPERATOR_IMAGE], values].concat())?;
         node.kubectl().must_with_stdin(["apply", "-f", "-"], &manifests).await?;
         report.command("multigres-operator manifests | kubectl apply -f -", "");
         let exits = Exits::watch(node.client());

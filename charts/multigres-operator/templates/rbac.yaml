@@ -12,7 +12,8 @@ metadata:
   annotations: {{ toJson . }}
   {{- end }}
 {{- end }}
-{{- $everywhere := ternary $rules.namespaced list (empty .Values.watchNamespaces) }}
+{{- $namespaced := concat $rules.namespaced (ternary $rules.owners list (not (empty .Values.rbac.changeOwners))) }}
+{{- $everywhere := ternary $namespaced list (empty .Values.watchNamespaces) }}
 {{ include "multigres-operator.boundRole" (list . $name "" (concat $everywhere $rules.cluster)) }}
 {{- /* The rule that names Secrets also covers that of a provided certificate. */}}
 {{- range $rule := $rules.own }}
@@ -22,7 +23,7 @@ metadata:
 {{- end }}
 {{ include "multigres-operator.boundRole" (list . $name .Release.Namespace $rules.own) }}
 {{- range .Values.watchNamespaces }}
-{{ include "multigres-operator.boundRole" (list $ (printf "%s-clusters" $name) . $rules.namespaced) }}
+{{ include "multigres-operator.boundRole" (list $ (printf "%s-clusters" $name) . $namespaced) }}
 {{- end }}
 {{- if .Values.rbac.aggregateClusterRoles }}
 {{- range $role, $granted := $rules.people }}

@@ -40,6 +40,8 @@ pub fn schema() -> io::Result<Value> {
     timeout["minimum"] = json!(1);
     timeout["maximum"] = json!(30);
     require(&mut schema, &defaults);
+    // With `--reuse-values`, Helm takes the defaults of an earlier chart, which lack `changeOwners`.
+    schema["properties"]["rbac"]["required"] = json!(["aggregateClusterRoles"]);
     Ok(schema)
 }
 

@@ -392,7 +392,10 @@ async fn get_from(address: SocketAddr, path: &str) -> Result<String> {
 
 fn manifests(ports: Ports) -> String {
     let url = format!("https://{}", ports.at(ports.admission));
-    let output = binary().args(["manifests", "--webhook-url", &url]).output().unwrap();
+    let output = binary()
+        .args(["manifests", "--webhook-url", &url, "--values", testbed::CHANGE_OWNERS])
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
 }

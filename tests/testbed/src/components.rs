@@ -145,6 +145,8 @@ pub fn apiserver(state: &State, address: IpAddr, port: u16) -> anyhow::Result<Co
         &format!("--service-cluster-ip-range={services}"),
         "--authorization-mode=Node,RBAC",
         "--allow-privileged=true",
+        // As on OpenShift.
+        "--enable-admission-plugins=OwnerReferencesPermissionEnforcement",
         // With MutatingAdmissionPolicy, tests can imitate mutating webhooks without a server. Kubernetes 1.36
         // enables StrictIPCIDRValidation by default.
         "--feature-gates=MutatingAdmissionPolicy=true,StrictIPCIDRValidation=true",
