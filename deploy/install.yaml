@@ -672,6 +672,12 @@ spec:
                         type: string
                     type: object
                 type: object
+              assignedUserIds:
+                description: |-
+                  Leaves the user and group ids of all pods to a platform that assigns them, such as OpenShift. It cannot be changed
+                  later. Default: false, and the pods run as 999.
+                nullable: true
+                type: boolean
               backup:
                 description: Backups of all databases. Each database can override these settings.
                 nullable: true
@@ -886,6 +892,12 @@ spec:
                               description: The gateway, through which PostgreSQL clients connect.
                               nullable: true
                               properties:
+                                autoscaled:
+                                  description: |-
+                                    Leaves the number of gateways to an autoscaler of their Deployment. `replicas` is then only the first number.
+                                    Default: false.
+                                  nullable: true
+                                  type: boolean
                                 drainSeconds:
                                   description: |-
                                     Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
@@ -7514,6 +7526,10 @@ spec:
               pods:
                 description: Settings that all pods of the cluster share.
                 properties:
+                  assignedUserIds:
+                    description: "Leaves the user and group ids of all pods to the platform. Default: false."
+                    nullable: true
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:
@@ -8571,6 +8587,10 @@ spec:
               pods:
                 description: Settings that all pods of the cluster share.
                 properties:
+                  assignedUserIds:
+                    description: "Leaves the user and group ids of all pods to the platform. Default: false."
+                    nullable: true
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:
@@ -9649,6 +9669,10 @@ spec:
               pods:
                 description: Settings that all pods of the cluster share.
                 properties:
+                  assignedUserIds:
+                    description: "Leaves the user and group ids of all pods to the platform. Default: false."
+                    nullable: true
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:
@@ -10166,6 +10190,12 @@ spec:
               multiGateway:
                 description: The gateway, through which PostgreSQL clients connect.
                 properties:
+                  autoscaled:
+                    description: |-
+                      Leaves the number of gateways to an autoscaler of their Deployment. `replicas` is then only the first number.
+                      Default: false.
+                    nullable: true
+                    type: boolean
                   drainSeconds:
                     description: |-
                       Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
@@ -10845,6 +10875,10 @@ spec:
               pods:
                 description: Settings that all pods of the cluster share.
                 properties:
+                  assignedUserIds:
+                    description: "Leaves the user and group ids of all pods to the platform. Default: false."
+                    nullable: true
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:
@@ -11869,6 +11903,10 @@ spec:
               pods:
                 description: Settings that all pods of the cluster share.
                 properties:
+                  assignedUserIds:
+                    description: "Leaves the user and group ids of all pods to the platform. Default: false."
+                    nullable: true
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:

@@ -42,6 +42,7 @@ mod server_log;
 mod shard_map;
 mod topo_server;
 mod topology;
+mod user_name;
 mod volume;
 
 #[cfg(test)]
@@ -55,7 +56,7 @@ pub use multi_cell::READS;
 pub use multi_shard::disruption_budget;
 pub use observability::{METRICS_PORT, POD_MONITOR, SCRAPED_PORTS, TARGET_LABELS, pod_monitor, pod_monitors};
 pub use pod::{RESTARTED_AT, renewed};
-pub use pooler::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR, SOCKET_DIR};
+pub use pooler::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR, SOCKET_DIR, pooler_host};
 pub use render::{manifests, render, render_children};
 pub use server_log::LOG_VARIABLE;
 pub use topo_server::{etcd_settings, peers};

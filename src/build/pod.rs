@@ -107,7 +107,7 @@ impl Pod<'_> {
             // These environment variables would conflict with the components' own configuration.
             enable_service_links: Some(false),
             image_pull_secrets: unless_empty(&pull_secrets.collect()),
-            security_context: Some(security_context()),
+            security_context: Some(security_context(self.settings)),
             service_account_name: self.service_account.cloned(),
             termination_grace_period_seconds: Some(TERMINATION_GRACE_SECONDS),
             topology_spread_constraints: Some(vec![spread_over_nodes(self.spread)]),
@@ -127,12 +127,13 @@ fn with_pull_policy(container: Container, policy: Option<ImagePullPolicy>) -> Co
 /// Satisfies the restricted Pod Security Standard. The kubelet changes the permissions of files only if the root of
 /// the volume has the wrong ones. Otherwise it would make PostgreSQL's password file readable for the group each
 /// time, and libpq would ignore the file.
-fn security_context() -> PodSecurityContext {
+fn security_context(settings: &PodSettings) -> PodSecurityContext {
+    let id = (settings.assigned_user_ids != Some(true)).then_some(USER);
     PodSecurityContext {
         run_as_non_root: Some(true),
-        run_as_user: Some(USER),
-        run_as_group: Some(USER),
-        fs_group: Some(USER),
+        run_as_user: id,
+        run_as_group: id,
+        fs_group: id,
         fs_group_change_policy: Some("OnRootMismatch".to_owned()),
         seccomp_profile: Some(SeccompProfile { type_: "RuntimeDefault".to_owned(), localhost_profile: None }),
         ..PodSecurityContext::default()

@@ -24,7 +24,7 @@ use super::ports::{
 };
 use super::{
     Environment, bucket_check, direct, first_backup, first_copy, hang, internal_tls, key_reload, own_image,
-    pgbackrest, pgpass, pre_stop, recovery, repository, server_log, topology, volume,
+    pgbackrest, pgpass, pre_stop, recovery, repository, server_log, topology, user_name, volume,
 };
 
 /// Mount path of a shard's backup volume, which is also the `path` in the topology's Database record.
@@ -94,7 +94,9 @@ impl<'a> Pooler<'a> {
     pub fn template(self) -> PodTemplateSpec {
         let is_configured = parameters::are_included(self.shard);
         let configuration = [PG_HBA, &parameters::read_at_start(self.shard)].concat();
+        let (pool, settings) = (self.pool, &self.shard.pods);
         let mut template = self.pod().template();
+        user_name::add(&mut template, pool, settings);
         if is_configured {
             let annotations = template.metadata.get_or_insert_default().annotations.get_or_insert_default();
             annotations.insert(CONFIGURATION_DIGEST.to_owned(), digest(&configuration));
@@ -216,9 +218,7 @@ impl<'a> Pooler<'a> {
 
     fn multipooler(&self) -> Container {
         let (names, in_multigres) = (self.shard.names(), self.shard.in_multigres());
-        // Use the Service of the instance, not the pod, because gateways do not notice when a pooler's address
-        // changes.
-        let hostname = format!("$(POD_NAME).{}.svc.{}", self.namespace, self.env.cluster_domain);
+        let hostname = pooler_host("$(POD_NAME)", self.namespace, self.env);
         let connections = MAX_CONNECTIONS.among(&self.shard.parameters) - OTHER_CONNECTIONS;
         let (cell, topology) = if self.shard.has_readers_in(self.pool) {
             (names::readers_cell(&self.pool.cell), topology::of_readers(&self.shard.global_topology))
@@ -350,6 +350,12 @@ impl<'a> Pooler<'a> {
         volumes.extend(internal_tls::volume(&self.shard.pods));
         volumes
     }
+}
+
+/// Host name of a pod's pooler. It is that of the instance's Service, because gateways do not notice when a pooler's
+/// address changes.
+pub fn pooler_host(pod: &str, namespace: &str, env: &Environment) -> String {
+    format!("{pod}.{namespace}.svc.{}", env.cluster_domain)
 }
 
 /// The credentials of a bucket, if they come from a Secret.

@@ -27,7 +27,7 @@ use super::parameters::CONFIGURATION_PATH;
 use super::pod::{Pod, beside};
 use super::pooler::{CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, POOLER_DIR};
 use super::repository::{Repository, SOURCE};
-use super::{Manifest, own_image, recovery, volume};
+use super::{Manifest, own_image, recovery, user_name, volume};
 
 /// Label with a digest of `restoreFrom`.
 pub const REQUEST: &str = "multigres.com/restore";
@@ -214,6 +214,7 @@ impl<'a> Work<'a> {
             spread: self.labels.selector(),
         };
         let mut template = pod.template();
+        user_name::add(&mut template, self.pool, &self.shard.spec.pods);
         if let Some(spec) = &mut template.spec {
             // Keep a failed pod with its log, and continue in a new one.
             spec.restart_policy = Some("Never".to_owned());

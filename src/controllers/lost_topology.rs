@@ -9,6 +9,7 @@ use multigres_crds::v1alpha1::{MultiCell, MultiOrch, MultiShard};
 
 use super::child::topology;
 use super::context::Context;
+use crate::build::pooler_host;
 use crate::events::EventReason;
 use crate::status::Trouble;
 use crate::topology::desired::pooler_record;
@@ -26,7 +27,7 @@ pub async fn register_poolers(shard: &MultiShard, cx: &Context, pods: &[String])
     }
     let (global, mut result) = (topology::of_shard(shard, cx).await?, Ok(()));
     for pod in pods {
-        let hostname = format!("{pod}.{}.svc.{}", shard.namespace_str(), cx.environment.cluster_domain);
+        let hostname = pooler_host(pod, shard.namespace_str(), &cx.environment);
         match topology::written(
             cx.topology.register_pooler(&global, pooler_record(&shard.spec, hostname)).await,
         ) {

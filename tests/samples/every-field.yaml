@@ -77,6 +77,7 @@ spec:
             service: {type: ClusterIP, reads: true}
             statementTimeout: 1h30m
             drainSeconds: 300
+            autoscaled: true
           placement: *placement
           topoServer:
             external:

@@ -6,6 +6,7 @@ metadata:
   name: spellings
   namespace: multigres
 spec:
+  assignedUserIds: true
   tls: {internal: true}
   globalTopoServer:
     rootPath: /multigres/spellings

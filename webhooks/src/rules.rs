@@ -149,6 +149,7 @@ pub const RULES: &[Rule] = &[
     shared_gateways::U17,
     units::U18,
     primaries::U19,
+    immutable::U20,
     standalone::K03,
     standalone::K04,
     shared_gateways::K07,

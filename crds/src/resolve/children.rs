@@ -102,6 +102,7 @@ impl<'a> ChildResolver<'a> {
             pods: PodSettings {
                 image_pull_secrets: spec.image_pull_secrets.clone(),
                 image_pull_policy: spec.image_pull_policy,
+                assigned_user_ids: spec.assigned_user_ids.filter(|is_assigned| *is_assigned),
                 restarted_at: spec.restarted_at.clone(),
                 // The field is absent for the first revision. So an operator that supports revisions does not change
                 // the children of older clusters.

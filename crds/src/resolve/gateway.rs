@@ -33,6 +33,7 @@ pub fn gateway(
         tls: template.tls,
         statement_timeout: template.statement_timeout,
         drain_seconds: template.drain_seconds,
+        autoscaled: template.autoscaled,
     }
 }
 

@@ -89,6 +89,10 @@ pub struct MultigresClusterSpec {
     /// Image pull policy of all containers. Default: that of Kubernetes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_pull_policy: Option<ImagePullPolicy>,
+    /// Leaves the user and group ids of all pods to a platform that assigns them, such as OpenShift. It cannot be changed
+    /// later. Default: false, and the pods run as 999.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assigned_user_ids: Option<bool>,
     /// Keeps or deletes the volumes of data, backups and etcd. By default, they are kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub persistent_volume_claim_retention_policy: Option<RetentionPolicy>,
@@ -420,6 +424,10 @@ pub struct GatewayTemplate {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 3600))]
     pub drain_seconds: Option<i32>,
+    /// Leaves the number of gateways to an autoscaler of their Deployment. `replicas` is then only the first number.
+    /// Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub autoscaled: Option<bool>,
 }
 
 /// A cell's own topology server. Set either `managedSpec` or `external`.

@@ -138,6 +138,10 @@ pub struct Gateway {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 3600))]
     pub drain_seconds: Option<i32>,
+    /// Leaves the number of gateways to an autoscaler of their Deployment. `replicas` is then only the first number.
+    /// Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub autoscaled: Option<bool>,
 }
 
 /// Status of a MultiCell.

@@ -74,6 +74,9 @@ pub struct PodSettings {
     /// Image pull policy of all containers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_pull_policy: Option<ImagePullPolicy>,
+    /// Leaves the user and group ids of all pods to the platform. Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assigned_user_ids: Option<bool>,
     /// Replaces all pods, one at a time, whenever the value changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restarted_at: Option<Time>,

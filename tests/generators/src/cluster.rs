@@ -69,6 +69,7 @@ fn common() -> impl Strategy<Value = Value> {
         maybe(one_of(&["2026-01-02T03:04:05Z"])),
         maybe(network_policy()),
         maybe(observability()),
+        maybe(any::<bool>().prop_map(Value::from)),
     )
         .prop_map(
             |(
@@ -82,6 +83,7 @@ fn common() -> impl Strategy<Value = Value> {
                 forced,
                 policies,
                 observability,
+                assigned,
             )| {
                 object([
                     ("imagePullSecrets", secrets),
@@ -94,6 +96,7 @@ fn common() -> impl Strategy<Value = Value> {
                     ("forceRolloutAt", forced),
                     ("networkPolicy", policies),
                     ("observability", observability),
+                    ("assignedUserIds", assigned),
                 ])
             },
         )

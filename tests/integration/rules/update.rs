@@ -51,6 +51,12 @@ pub const CASES: &[Stored] = &[
                 |c| c["spec"]["tls"] = json!({"internal": true}),
                 &[("Invalid", "spec.tls.internal", "cannot be changed from false to true")],
             ),
+            ("U20", |c| c["spec"]["assignedUserIds"] = json!(false), &[]),
+            (
+                "U20",
+                |c| c["spec"]["assignedUserIds"] = json!(true),
+                &[("Invalid", "spec.assignedUserIds", "cannot be changed from false to true")],
+            ),
             ("U04", |c| group(c)["partitioning"]["shards"] = json!(1.0), &[]),
             (
                 "U04",

@@ -76,6 +76,24 @@ fn internal_tls_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     }
 }
 
+rule!(
+    /// `assignedUserIds` cannot be turned on or off, since the files on the volumes belong to the user that wrote them.
+    U20 = cluster: user_ids_stay
+);
+
+fn user_ids_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    const PATH: Path<'_> = Path::new("spec.assignedUserIds");
+    let Some(old) = cx.old.as_ref().filter(|old| old.knows(&PATH)) else { return };
+    let [new, before] = [&cx.new, old].map(|view| view.spec().assigned_user_ids == Some(true));
+    if new != before {
+        let message = format!(
+            "cannot be changed from {before} to {new}: another user could not open the volumes; set it back to {before}, \
+             or create a new cluster, with restoreFrom if this one has data"
+        );
+        report.error(&PATH, Reason::Invalid, new, message);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -149,6 +167,21 @@ mod tests {
                     ],
                     &[],
                 ),
+            ],
+        );
+    }
+
+    #[test]
+    fn the_source_of_user_ids_cannot_change() {
+        let assigned = |value| vec![edit("/spec", "/assignedUserIds", value)];
+        let changed: &[&str] = &["Invalid spec.assignedUserIds"];
+        update(
+            "U20",
+            &[
+                (vec![], assigned(json!(false)), &[]),
+                (vec![], assigned(json!(true)), changed),
+                (assigned(json!(true)), assigned(json!(null)), changed),
+                (assigned(json!(true)), vec![edit("/spec", "/paused", json!(true))], &[]),
             ],
         );
     }

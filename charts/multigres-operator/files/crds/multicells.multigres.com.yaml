@@ -106,6 +106,12 @@ spec:
               multiGateway:
                 description: The gateway, through which PostgreSQL clients connect.
                 properties:
+                  autoscaled:
+                    description: |-
+                      Leaves the number of gateways to an autoscaler of their Deployment. `replicas` is then only the first number.
+                      Default: false.
+                    nullable: true
+                    type: boolean
                   drainSeconds:
                     description: |-
                       Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
@@ -785,6 +791,10 @@ spec:
               pods:
                 description: Settings that all pods of the cluster share.
                 properties:
+                  assignedUserIds:
+                    description: "Leaves the user and group ids of all pods to the platform. Default: false."
+                    nullable: true
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:

@@ -671,6 +671,12 @@ spec:
                         type: string
                     type: object
                 type: object
+              assignedUserIds:
+                description: |-
+                  Leaves the user and group ids of all pods to a platform that assigns them, such as OpenShift. It cannot be changed
+                  later. Default: false, and the pods run as 999.
+                nullable: true
+                type: boolean
               backup:
                 description: Backups of all databases. Each database can override these settings.
                 nullable: true
@@ -885,6 +891,12 @@ spec:
                               description: The gateway, through which PostgreSQL clients connect.
                               nullable: true
                               properties:
+                                autoscaled:
+                                  description: |-
+                                    Leaves the number of gateways to an autoscaler of their Deployment. `replicas` is then only the first number.
+                                    Default: false.
+                                  nullable: true
+                                  type: boolean
                                 drainSeconds:
                                   description: |-
                                     Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before

@@ -696,6 +696,10 @@ spec:
               pods:
                 description: Settings that all pods of the cluster share.
                 properties:
+                  assignedUserIds:
+                    description: "Leaves the user and group ids of all pods to the platform. Default: false."
+                    nullable: true
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:

@@ -1,0 +1,35 @@
+//! Gives a name to a user id that the platform has assigned, because initdb refuses a user without one.
+
+use k8s_openapi::api::core::v1::{Container, PodTemplateSpec, VolumeMount};
+use multigres_crds::v1alpha1::{PodSettings, ShardPool};
+
+use super::container::{container, literal};
+use super::volume;
+
+const VOLUME: &str = "users";
+/// Copies the users of the image, and adds the current one unless the container runtime has done so.
+const SCRIPT: &str = r#"set -eu
+cat /etc/passwd >/users/passwd
+id -un >/dev/null 2>&1 || echo "multigres:x:$(id -u):$(id -g)::/tmp:/bin/sh" >>/users/passwd"#;
+
+/// Adds an init container that writes `/etc/passwd` for the containers with the pool's PostgreSQL, if ids are assigned.
+pub fn add(template: &mut PodTemplateSpec, pool: &ShardPool, settings: &PodSettings) {
+    let Some(pod) = template.spec.as_mut().filter(|_| settings.assigned_user_ids == Some(true)) else {
+        return;
+    };
+    let init_containers = pod.init_containers.get_or_insert_default();
+    let has_postgresql = |container: &&mut Container| container.image.as_ref() == Some(&pool.postgres.image);
+    for container in init_containers.iter_mut().chain(&mut pod.containers).filter(has_postgresql) {
+        let file = volume::mount_read_only(VOLUME, "/etc/passwd");
+        let file = VolumeMount { sub_path: Some("passwd".to_owned()), ..file };
+        container.volume_mounts.get_or_insert_default().push(file);
+    }
+    let writer = Container {
+        command: Some(vec!["sh".to_owned(), "-c".to_owned(), literal(SCRIPT)]),
+        image_pull_policy: settings.image_pull_policy.map(|policy| policy.as_str().to_owned()),
+        volume_mounts: Some(vec![volume::mount(VOLUME, "/users")]),
+        ..container("name-user", &pool.postgres.image, &pool.postgres.resources)
+    };
+    init_containers.insert(0, writer);
+    pod.volumes.get_or_insert_default().push(volume::empty(VOLUME));
+}
