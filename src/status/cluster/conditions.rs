@@ -1,6 +1,7 @@
 //! Computes the conditions of a cluster.
 
 use std::collections::BTreeMap;
+use std::slice;
 
 use multigres_crds::resolve::Children;
 use multigres_crds::v1alpha1::*;
@@ -152,7 +153,12 @@ fn progress(view: &ClusterView, children: &[ChildState<'_>]) -> Option<(Reason, 
     if let Some(child) = children.iter().find(|child| !child.current) {
         return Some((Reason::Reconciling, child.says("its current spec has not been reconciled yet")));
     }
-    child_with(children, PROGRESSING, "True")
+    let first = child_with(children, PROGRESSING, "True")?;
+    // A drain leaves several pods without a node, but it waits for the instances.
+    let shards = children.iter().filter(|child| child.reference.kind == "MultiShard");
+    let mut of_shards = shards.filter_map(|shard| child_with(slice::from_ref(shard), PROGRESSING, "True"));
+    let of_instance = of_shards.find(|(reason, _)| *reason == Reason::PodCannotStart && *reason == first.0);
+    Some(of_instance.unwrap_or(first))
 }
 
 /// Reason and message of the first child whose condition has this status.

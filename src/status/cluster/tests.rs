@@ -165,6 +165,19 @@ fn an_expiring_certificate_does_not_affect_readiness() {
 }
 
 #[test]
+fn an_instance_that_cannot_start_is_named_before_other_pods() {
+    for (of_etcd, expected) in [("PodCannotStart", "MultiShard"), ("RollingOut", "TopoServer")] {
+        let mut view = view(Truth::True);
+        let etcd = view.children.topo_server.as_mut().unwrap().status.as_mut().unwrap();
+        etcd.conditions = vec![condition("Progressing", of_etcd)];
+        view.children.shards[0].status.as_mut().unwrap().conditions =
+            vec![condition("Progressing", "PodCannotStart")];
+        let (_, conditions) = cluster_status(&view);
+        assert!(conditions[0].message.starts_with(expected), "{}", conditions[0].message);
+    }
+}
+
+#[test]
 fn a_stalled_child_stalls_the_cluster() {
     let mut view = view(Truth::True);
     let conditions = [condition("Stalled", "NameTaken"), condition("Progressing", "Creating")];
