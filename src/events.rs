@@ -21,7 +21,7 @@ pub enum EventReason {
     Released,
     /// The cluster is no longer stalled.
     Resumed,
-    /// The pod of a primary is terminating, and an orchestrator was asked to elect another one.
+    /// The pod of a primary is terminating or accepts no connection, and an orchestrator was asked to elect another one.
     FailoverTriggered,
     /// The primary hands over to a standby, while statements wait. The message has the reason.
     HandoverStarted,

@@ -182,8 +182,8 @@ pub trait Topology: Send + Sync + 'static {
         Err(Error::Absent)
     }
 
-    /// Makes a reader follow the primary.
-    async fn point_reader(
+    /// Makes a standby follow the primary.
+    async fn point_standby(
         &self,
         _global: &Access,
         _shard: &MultiShardSpec,

@@ -11,6 +11,11 @@ pub struct Roles {
     pub primary: Option<String>,
     /// The term of the primary.
     pub term: Option<i64>,
+    /// Number of changes of the cohort in that term.
+    pub subterm: i64,
+    /// The pod that the standbys know as their primary, and its term, if it accepts no connection and no election has
+    /// begun. A busy pooler still accepts connections.
+    pub lost_primary: Option<(String, i64)>,
     /// The latest term for which a pooler has promised an orchestrator to wait. It is later than `term` while a new
     /// primary is being elected, and after an election that failed.
     pub promised: Option<i64>,
@@ -37,7 +42,8 @@ pub struct PoolerState {
     pub role: Option<Role>,
     /// True if it is a reader, which the orchestrators do not see.
     pub is_reader: bool,
-    /// True if it is a reader that was not told about the current primary.
+    /// True if it was not told about the current primary, and no orchestrator will do so: it is a reader, or it streams
+    /// from another instance.
     pub is_astray: bool,
     /// True if it streams from the primary.
     pub streaming: bool,

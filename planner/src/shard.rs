@@ -5,6 +5,7 @@
 //! asks [`may_go`] before it proposes to disrupt an instance.
 
 mod action;
+mod astray;
 mod backup;
 mod cohort;
 mod decide;
@@ -12,7 +13,6 @@ mod handover;
 mod memory;
 mod password;
 mod proven;
-mod readers;
 mod recover;
 mod repair;
 mod rollout;

@@ -1,5 +1,6 @@
 //! The parts of a reconciliation that all kinds of children share, and the trait that each kind implements.
 
+pub mod certificate_in_use;
 pub mod certificates;
 pub mod finalizer;
 pub mod objects;
@@ -8,6 +9,7 @@ pub mod roots;
 pub mod secrets;
 pub mod startup_secrets;
 pub mod tenant;
+pub mod termination;
 pub mod topology;
 pub mod volumes;
 pub mod wanted;
@@ -16,6 +18,7 @@ mod reconcile;
 
 use std::fmt::Debug;
 use std::future::ready;
+use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -31,7 +34,7 @@ use self::startup_secrets::memory::ReadSecrets;
 use self::tenant::InCluster;
 use self::topology::credentials::{CredentialSecrets, UserSecrets};
 use super::context::Context;
-use crate::build::Build;
+use crate::build::{Build, Manifest};
 use crate::memory::{Memories, PerObject};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
 use crate::topology::{Access, Error as TopologyError, RecordWrite};
@@ -82,10 +85,15 @@ pub trait Child:
     /// current status.
     fn internal_certificate(&self) -> Option<&ReadSecret>;
 
+    /// The objects that the child asks for.
+    fn manifests(&self, cx: &Context) -> Vec<Manifest> {
+        self.build(&cx.environment)
+    }
+
     /// Observes the child, applies its objects, and takes its next step.
     fn pass(
         &self,
-        cx: &Context,
+        cx: &Arc<Context>,
         pass: &mut Pass<'_>,
     ) -> impl Future<Output = (Self::Findings, Report)> + Send;
 
@@ -154,6 +162,8 @@ pub struct Memory {
     deletions: PerObject<Moment>,
     /// The times at which cells found their topology empty, until their statuses have them.
     pub(super) lost_topologies: PerObject<String>,
+    /// The moment at which the obstacles of a child's pods were last read, and the first of them.
+    obstacles: PerObject<(Moment, Option<Trouble>)>,
     /// Secrets that pods read only when they start.
     read_secrets: ReadSecrets,
     /// The same for the certificate of the components.
@@ -168,6 +178,7 @@ impl Memory {
             foreign_roots: PerObject::new(memories, "foreign roots"),
             deletions: PerObject::new(memories, "partings"),
             lost_topologies: PerObject::new(memories, "lost topologies"),
+            obstacles: PerObject::new(memories, "obstacles"),
             read_secrets: ReadSecrets::new(memories, "read secrets"),
             internal_secrets: ReadSecrets::new(memories, "internal secrets"),
             credential_secrets: CredentialSecrets::new(memories),

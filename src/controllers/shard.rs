@@ -35,8 +35,9 @@ impl Child for MultiShard {
     own_fields!(MultiShardStatus);
     type Findings = Findings;
 
-    async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Findings, Report) {
+    async fn pass(&self, cx: &Arc<Context>, pass: &mut Pass<'_>) -> (Findings, Report) {
         let mut seen = observe::observe(self, cx, pass.built).await;
+        failover::on_roles(cx, self, &seen.state.roles);
         let decision = cx.shards.with(self, |known| decide(&mut seen.state, &mut known.planner));
         let done = act::act(self, cx, pass, &mut seen, &decision).await;
         status::report(self, cx, seen, decision, done).await

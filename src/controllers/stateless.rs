@@ -14,7 +14,8 @@ use super::child::{
 use super::context::Context;
 use super::lost_topology;
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
-use crate::build::renewed;
+use crate::build::{Build, Manifest, renewed};
+use crate::observe::ObjectKey;
 use crate::status::{Requirement, Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite};
 
@@ -22,7 +23,7 @@ impl Child for MultiAdmin {
     own_fields!(MultiAdminStatus);
     type Findings = ();
 
-    async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> ((), Report) {
+    async fn pass(&self, cx: &Arc<Context>, pass: &mut Pass<'_>) -> ((), Report) {
         pass.apply(self, cx).await;
         ((), Report::default())
     }
@@ -44,7 +45,7 @@ impl Child for MultiOrch {
     own_fields!(MultiOrchStatus);
     type Findings = ();
 
-    async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> ((), Report) {
+    async fn pass(&self, cx: &Arc<Context>, pass: &mut Pass<'_>) -> ((), Report) {
         if let Some(time) = lost_topology::lost_at(self, cx) {
             for manifest in &mut pass.wanted.manifests {
                 manifest.annotate_template(renewed::TOPOLOGY, &time);
@@ -94,7 +95,20 @@ impl Child for MultiCell {
     own_fields!(MultiCellStatus);
     type Findings = CellFindings;
 
-    async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (CellFindings, Report) {
+    /// The budget of autoscaled gateways follows their number. No autoscaler starts a Deployment without pods.
+    fn manifests(&self, cx: &Context) -> Vec<Manifest> {
+        let gateway = &self.spec.multi_gateway;
+        if gateway.autoscaled != Some(true) || gateway.replicas == 0 {
+            return self.build(&cx.environment);
+        }
+        let deployment = ObjectKey::new("Deployment", self.namespace_str(), &self.spec.gateway_name());
+        let scaled = cx.objects.get(&deployment).map(|seen| seen.workload.desired).filter(|pods| *pods > 0);
+        let mut cell = self.clone();
+        cell.spec.multi_gateway.replicas = scaled.unwrap_or(gateway.replicas);
+        cell.build(&cx.environment)
+    }
+
+    async fn pass(&self, cx: &Arc<Context>, pass: &mut Pass<'_>) -> (CellFindings, Report) {
         let has_run = !self.awaits_record(cx);
         pass.apply(self, cx).await;
         let (topology_lost_at, is_pending) =

@@ -4,6 +4,7 @@ mod observation;
 mod status;
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::api::{Api, ApiResource};
@@ -11,13 +12,12 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{TopoServer, TopoServerSpec, TopoServerStatus};
-use multigres_planner::Reason;
 use multigres_planner::etcd::{Bootstrap, MemberAction, MemberChange, quorum};
 
 use self::observation::{EtcdObservation, MOST_MEMBERS, access, observe};
+use super::child::termination::terminates;
 use super::child::{Child, Pass, Report, StatusParts, own_fields, topology};
 use super::context::Context;
-use crate::api_error;
 use crate::build::{self, Build};
 use crate::client::evict;
 use crate::events::EventReason;
@@ -41,7 +41,7 @@ impl Child for TopoServer {
     own_fields!(TopoServerStatus);
     type Findings = Findings;
 
-    async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Findings, Report) {
+    async fn pass(&self, cx: &Arc<Context>, pass: &mut Pass<'_>) -> (Findings, Report) {
         if self.spec.paused {
             let TopoServerStatus { formed, members, .. } = self.status.clone().unwrap_or_default();
             return (Findings { formed, members, ..Findings::default() }, Report::default());
@@ -141,7 +141,7 @@ async fn execute_step(server: &TopoServer, cx: &Context, seen: &EtcdObservation)
                         delete(uid).await?;
                     }
                     let why =
-                        if surplus.is_some() { "it is no longer wanted" } else { "its volume is empty" };
+                        if surplus.is_some() { "the spec has fewer members" } else { "its volume is empty" };
                     (
                         EventReason::EtcdMemberRemoved,
                         format!("Member {id:x} of {pod} was removed from etcd: {why}"),
@@ -164,17 +164,13 @@ async fn execute_step(server: &TopoServer, cx: &Context, seen: &EtcdObservation)
             (EventReason::PodDeleted, format!("Pod {pod} was deleted: it is outdated and not ready"))
         }
         (MemberAction::Evict, Some(uid)) => {
-            match evict(&Api::namespaced(cx.client.clone(), namespace), pod, uid).await {
-                Ok(()) => (EventReason::PodEvicted, format!("Pod {pod} was evicted: it is outdated")),
-                Err(kube::Error::Api(status)) if [404, 409].contains(&status.code) => return Ok(()),
-                Err(error) => {
-                    let message = format!("pod {pod} cannot be evicted yet: {}", api_error::message(&error));
-                    return Err(Trouble::passing(Reason::AwaitingDisruptionBudget, message));
-                }
+            if !terminates(pod, evict(&Api::namespaced(cx.client.clone(), namespace), pod, uid).await)? {
+                return Ok(());
             }
+            (EventReason::PodEvicted, format!("Pod {pod} was evicted: it is outdated"))
         }
     };
     tracing::info!(server = server.name_any(), note, "etcd");
-    cx.events.normal(&server.object_ref(&()), reason, note).await;
+    cx.events.of_pod(&server.object_ref(&()), pod, reason, note).await;
     Ok(())
 }

@@ -247,5 +247,6 @@
   remedy: |-
     The operator renews its certificates weeks before they expire, and the log says why it could not. If cert-manager
     issues the certificate of the webhooks, describe its Certificate
-    ([security.md](security.md#certificates-of-the-webhooks)).
+    ([security.md](security.md#certificates-of-the-webhooks)). The components get theirs by a rollout, so read in the
+    condition `Progressing` of the cluster what that waits for.
   over: The metric has a later time.

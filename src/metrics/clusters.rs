@@ -175,7 +175,7 @@ const OF_CLUSTERS: [ObjectFamily<ObservedCluster>; 5] = [
     ),
     (
         "internal_certificate_expiry_timestamp_seconds",
-        "Time at which the certificate expires that the components of a cluster present to each other",
+        "Earliest time at which a certificate may expire that the components of a cluster present to each other",
         Gauge,
         |cluster| timestamp(cluster.internal_certificate?),
     ),

@@ -27,6 +27,8 @@ const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Instance {
+    /// Time at which the pod was created.
+    pub created: Option<Timestamp>,
     /// True if the pod is ready.
     pub ready: bool,
     /// Time of the last change of its readiness.
@@ -88,6 +90,7 @@ impl Instance {
         let has_ended = matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"));
         Self {
             ip: pod["status"]["podIP"].as_str().filter(|_| !has_ended).and_then(|ip| ip.parse().ok()),
+            created: pod["metadata"]["creationTimestamp"].as_str().and_then(|time| time.parse().ok()),
             ready: readiness["status"] == "True",
             since: readiness["lastTransitionTime"].as_str().and_then(|time| time.parse().ok()),
             running: serving_containers(pod, |status| status["state"].get("running").is_some()),

@@ -18,14 +18,12 @@ use crate::build::DATA;
 const LONGEST_CAUSE: usize = 600;
 
 /// Words in the API server's refusal of a pod, and the remedy.
-const REFUSALS: [(&[&str], &str); 5] = [
+const REFUSALS: [(&[&str], &str); 6] = [
     (&["exceeded quota"], "Raise the ResourceQuota, or lower the resources in the spec"),
     (&["failed quota"], "Set these resources in the spec, or add a LimitRange with defaults"),
     (&["usage per", "ratio per"], "Set resources in the spec that the LimitRange allows"),
-    (
-        &["PodSecurity", "security context constraint"],
-        "Let the security policy admit the pod; see docs/platforms.md",
-    ),
+    (&["security context constraint"], "On OpenShift, create the cluster with assignedUserIds: true"),
+    (&["PodSecurity"], "Let the security policy admit the pod; see docs/platforms.md"),
     (&["service account"], "Create the ServiceAccount, or correct serviceAccountName"),
 ];
 
@@ -64,11 +62,11 @@ pub fn of_deployment(deployment: &Deployment) -> Option<Obstacle> {
     Some(refusal(&workload, failure.last_transition_time.as_ref()?.0, failure.message.as_deref()?))
 }
 
-/// The refusal of a StatefulSet's pod or claim, if that is the newest of its Events.
-pub fn of_stateful_set(name: &str, events: &[Event]) -> Option<Obstacle> {
+/// The refusal of a pod or claim of a StatefulSet or a Job, if that is the newest of its Events.
+pub fn of_events(workload: &str, events: &[Event]) -> Option<Obstacle> {
     let event = newest(events.iter()).filter(|event| event.reason.as_deref() == Some("FailedCreate"))?;
     let since = event.metadata.creation_timestamp.as_ref()?.0;
-    Some(refusal(&format!("StatefulSet {name}"), since, event.message.as_deref()?))
+    Some(refusal(workload, since, event.message.as_deref()?))
 }
 
 fn refusal(workload: &str, since: Timestamp, cause: &str) -> Obstacle {
@@ -101,6 +99,9 @@ pub fn of_claim(claim: &Claim, pod: &Pod, events: &[Event]) -> Option<Obstacle> 
 
 /// True if the pod has a node, but no container has started. Only its Events say why.
 pub fn is_being_prepared(pod: &Pod) -> bool {
+    if pod.status.as_ref().is_some_and(|status| status.phase.as_deref() == Some("Failed")) {
+        return false;
+    }
     let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
     conditions.any(|one| one.type_ == "PodReadyToStartContainers" && one.status == "False")
 }

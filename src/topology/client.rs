@@ -10,6 +10,7 @@ use futures::future::{BoxFuture, join_all};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, Truth};
 use prost::Message;
+use tokio::time::{Instant, sleep};
 
 use super::cohort::CohortLeader;
 use super::desired::{CELL, DATABASE, cell_key, database_key, desired_cell, desired_database, pooler_key};
@@ -29,6 +30,8 @@ use super::{
 const TRANSACTION: Duration = Duration::from_secs(15);
 /// Longest duration of the checkpoint before a handover.
 const CHECKPOINT: Duration = Duration::from_mins(2);
+/// Longest time for which a handover waits until all standbys are in the cohort.
+const REJOINING: Duration = Duration::from_secs(3);
 
 /// A client of running Multigres components.
 #[derive(Clone, Copy, Debug, Default)]
@@ -221,7 +224,9 @@ async fn ask(pooler: Registered<MultiPooler>) -> ObservedPooler {
         if answer.as_ref().is_ok_and(kept_out) { poolers::login_failure(&pooler).await } else { None };
     let is_locked_up =
         answer.as_ref().is_err_and(Error::may_be_at_work) && poolers::is_locked_up(&pooler).await;
-    ObservedPooler::new(pooler, answer.ok()).with_login_failure(failure).with_lockup(is_locked_up)
+    let is_unreachable = answer.as_ref().is_err_and(Error::is_unsent);
+    let observed = ObservedPooler::new(pooler, answer.ok());
+    observed.with_login_failure(failure).with_lockup(is_locked_up).unreachable(is_unreachable)
 }
 
 async fn remove_from_cohort(global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {
@@ -257,8 +262,8 @@ async fn rewind(global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<
     }
 }
 
-/// Makes a reader follow the current primary.
-async fn point_reader(global: &Access, shard: &MultiShardSpec, reader: &Id) -> Result<(), Error> {
+/// Makes a standby follow the current primary.
+async fn point_standby(global: &Access, shard: &MultiShardSpec, reader: &Id) -> Result<(), Error> {
     let (poolers, _) = observe_poolers(global, shard).await;
     leader_of(&poolers)?.lead(&global.pooler(reader).await?).await
 }
@@ -279,11 +284,21 @@ async fn hand_over(
     if let Err(error) = checkpoint {
         tracing::warn!(error, "the handover begins without a checkpoint");
     }
-    let (poolers, _) = observe_poolers(global, shard).await;
-    if cohort_leader(&poolers).is_some_and(|now| now.rule.rule_number != primary.rule.rule_number) {
-        return Err("the cohort has changed during the checkpoint".to_owned());
+    // An orchestrator that has not reached a new pod yet removes it from the cohort, and the others add it again.
+    let deadline = Instant::now() + REJOINING;
+    loop {
+        let (poolers, _) = observe_poolers(global, shard).await;
+        let (handover, now) =
+            (Handover::of(&poolers, order)?, leader_of(&poolers).map_err(|error| error.to_string())?);
+        if !handover.has_all_voters() && Instant::now() < deadline {
+            sleep(REJOINING / 15).await;
+            continue;
+        }
+        if primary.rule.cohort_members.iter().any(|id| !now.rule.cohort_members.contains(id)) {
+            return Err("the cohort has lost a member during the checkpoint".to_owned());
+        }
+        return handover.carry_out(shard.durability_policy).await;
     }
-    Handover::of(&poolers, order)?.carry_out(shard.durability_policy).await
 }
 
 fn leader_of(poolers: &[ObservedPooler]) -> Result<CohortLeader<'_>, Error> {
@@ -430,8 +445,8 @@ impl Topology for Client {
         rewind(global, shard, pooler).await
     }
 
-    async fn point_reader(&self, global: &Access, shard: &MultiShardSpec, reader: &Id) -> Result<(), Error> {
-        point_reader(global, shard, reader).await
+    async fn point_standby(&self, global: &Access, shard: &MultiShardSpec, reader: &Id) -> Result<(), Error> {
+        point_standby(global, shard, reader).await
     }
 
     async fn hand_over(

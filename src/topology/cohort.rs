@@ -39,6 +39,11 @@ impl CohortLeader<'_> {
         PoolerAddress { id: self.pooler.id.clone(), host: self.pooler.hostname.clone(), postgres_port }
     }
 
+    /// True if a pooler is in the cohort.
+    pub fn counts(&self, pooler: &MultiPooler) -> bool {
+        pooler.id.as_ref().is_some_and(|id| self.rule.cohort_members.contains(id))
+    }
+
     /// Makes a pooler follow this primary. One that was a primary rewinds its instance first.
     pub async fn lead(&self, pooler: &Registered<MultiPooler>) -> Result<(), Error> {
         let request = SetTermPrimaryRequest { leader: Some(self.address()), rule: Some(self.rule.clone()) };

@@ -118,6 +118,11 @@ impl Error {
         matches!(self, Self::Unreachable { sent: true, .. })
     }
 
+    /// True if the request has reached no server.
+    pub fn is_unsent(&self) -> bool {
+        matches!(self, Self::Unreachable { sent: false, .. })
+    }
+
     /// True if a retry does not help until a person acts.
     pub fn is_lasting(&self) -> bool {
         const OF_THE_REQUEST: [Code; 4] =

@@ -20,6 +20,9 @@ use super::proto::etcd::{
 };
 use super::rpc::{BOUND, CONNECT_ATTEMPT, GrpcPeer};
 
+/// Most attempts to connect to an endpoint in one call.
+const CONNECT_ATTEMPTS: u32 = 8;
+
 /// An etcd with one or more endpoints, for one operation. It connects with the first call.
 #[derive(Debug)]
 pub struct Etcd {
@@ -142,7 +145,8 @@ impl Etcd {
     }
 }
 
-/// Calls an endpoint, and connects again while attempts to connect get no answer. No request is sent twice.
+/// Calls an endpoint, and connects again if that fails, because a Service may lead to a dead member. No request is sent
+/// twice.
 async fn call_with_attempts<Q, A>(
     endpoint: &GrpcPeer,
     method: &'static str,
@@ -153,13 +157,13 @@ where
     Q: Message + Clone + 'static,
     A: Message + Default + 'static,
 {
-    let deadline = Instant::now() + bound;
+    let (deadline, mut attempts) = (Instant::now() + bound, 0);
     loop {
-        let began = Instant::now();
-        let result = endpoint.call(method, request.clone(), deadline.saturating_duration_since(began)).await;
-        let is_unanswered = matches!(result, Err(Error::Unreachable { sent: false, .. }))
-            && began.elapsed() >= CONNECT_ATTEMPT;
-        if !is_unanswered || Instant::now() + CONNECT_ATTEMPT > deadline {
+        let left = deadline.saturating_duration_since(Instant::now());
+        let result = endpoint.call(method, request.clone(), left).await;
+        attempts += 1;
+        let is_unsent = result.as_ref().is_err_and(Error::is_unsent);
+        if !is_unsent || attempts == CONNECT_ATTEMPTS || Instant::now() + CONNECT_ATTEMPT > deadline {
             return result;
         }
     }

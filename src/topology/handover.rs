@@ -61,7 +61,8 @@ pub struct Handover<'a> {
     order: &'a HandoverOrder,
     leader: CohortLeader<'a>,
     standbys: Vec<&'a Pooler>,
-    readers: Vec<&'a Pooler>,
+    /// The readers, and the standbys that are not in the cohort.
+    outsiders: Vec<&'a Pooler>,
     revocation: TermRevocation,
 }
 
@@ -72,20 +73,29 @@ impl<'a> Handover<'a> {
         let leader = leader.ok_or("it is not known to be the primary")?;
         let find = |id: &Id| poolers.iter().find(|observed| observed.record().id.as_ref() == Some(id));
         let others = leader.rule.cohort_members.iter().filter(|id| leader.pooler.id.as_ref() != Some(id));
-        let following = others.map(|id| find(id).filter(|observed| observed.streams()));
+        let primary = leader.pooler.id.as_ref().and_then(find).ok_or("it is not registered")?;
+        let follows = |observed: &&ObservedPooler| observed.streams() && !observed.is_astray(primary);
+        let following = others.map(|id| find(id).filter(follows));
         let standbys: Vec<_> =
             following.collect::<Option<_>>().ok_or("a member of the cohort does not follow it")?;
         let target = standbys.iter().find(|observed| observed.record().pod() == order.to);
         let target =
             target.filter(|target| lsn(target.replayed()).is_some()).ok_or("that pod does not vote")?;
-        if leader.pooler.id.as_ref().and_then(find).is_some_and(|primary| target.is_behind(primary)) {
+        if target.is_behind(primary) {
             return Err("that pod is more than 256 MiB behind".to_owned());
         }
         let revocation = next_term(poolers, leader.pooler, leader.rule, order.at);
-        let readers =
-            poolers.iter().map(ObservedPooler::record).filter(|pooler| pooler.is_reader()).collect();
+        let is_outside = |observed: &&ObservedPooler| {
+            observed.record().is_reader() || (observed.streams() && !leader.counts(observed.record()))
+        };
+        let outsiders = poolers.iter().filter(is_outside).map(ObservedPooler::record).collect();
         let standbys = standbys.into_iter().map(ObservedPooler::record).collect();
-        Ok(Self { order, leader, standbys, readers, revocation })
+        Ok(Self { order, leader, standbys, outsiders, revocation })
+    }
+
+    /// True if all standbys except the readers are in the cohort.
+    pub fn has_all_voters(&self) -> bool {
+        self.outsiders.iter().all(|pooler| pooler.is_reader())
     }
 
     /// Returns the pod of the new primary, once the other voters follow it or have failed to.
@@ -133,8 +143,8 @@ impl<'a> Handover<'a> {
         };
         let others =
             self.standbys.iter().filter(|pooler| pooler.pod() != chosen.pod).map(|pooler| tell(pooler));
-        // Readers that do not answer are told later.
-        let readers = timeout(RECRUITMENT, join_all(self.readers.iter().map(|reader| tell(reader))));
+        // Those that do not answer are told later.
+        let outsiders = timeout(RECRUITMENT, join_all(self.outsiders.iter().map(|pooler| tell(pooler))));
         // While its pooler rewinds the former primary, it claims to serve writes again. Gateways would believe this,
         // unless they know the successor. So if the promotion needs the former primary, the successor says so first.
         let is_announced = needs_primary && chosen.pod != self.order.from;
@@ -155,7 +165,7 @@ impl<'a> Handover<'a> {
                 tell(self.leader.pooler).await;
             }
         };
-        let (promoted, ..) = tokio::join!(promotion.clone(), join_all(others), readers, former);
+        let (promoted, ..) = tokio::join!(promotion.clone(), join_all(others), outsiders, former);
         promoted.map(|()| chosen.pod.clone())
     }
 
@@ -206,7 +216,7 @@ pub async fn finish_promotion(
     let standbys =
         others.map(find).collect::<Option<_>>().ok_or("a member of the cohort is not registered")?;
     let revocation = next_term(poolers, leader.pooler, rule, order.at);
-    let election = Handover { order, leader, standbys, readers: Vec::new(), revocation };
+    let election = Handover { order, leader, standbys, outsiders: Vec::new(), revocation };
     let recruits = election.voters().map(async |pooler| {
         let bound = if pooler.pod() == order.to { DEMOTION } else { RECRUITMENT };
         voter(pooler, recruit(pooler.clone(), election.revocation.clone(), bound).await.ok())

@@ -37,6 +37,7 @@ pub struct ObservedPooler {
     answer: Option<StatusResponse>,
     login_failure: Option<LoginFailure>,
     is_locked_up: bool,
+    is_unreachable: bool,
 }
 
 impl ObservedPooler {
@@ -45,7 +46,7 @@ impl ObservedPooler {
     pub fn new(record: Registered<MultiPooler>, answer: Option<StatusResponse>) -> Self {
         let sender = |answer: &StatusResponse| answer.consensus_status.as_ref()?.id.clone();
         let answer = answer.filter(|answer| sender(answer) == record.id);
-        Self { record, answer, login_failure: None, is_locked_up: false }
+        Self { record, answer, login_failure: None, is_locked_up: false, is_unreachable: false }
     }
 
     /// Sets the reason for which PostgreSQL opens no session.
@@ -56,6 +57,11 @@ impl ObservedPooler {
     /// Notes if it gave no answer because it waits for its own lock.
     pub fn with_lockup(self, is_locked_up: bool) -> Self {
         Self { is_locked_up, ..self }
+    }
+
+    /// Notes if it gave no answer because it accepts no connection.
+    pub fn unreachable(self, is_unreachable: bool) -> Self {
+        Self { is_unreachable, ..self }
     }
 
     /// The registration.
@@ -146,6 +152,13 @@ impl ObservedPooler {
             .map_or("", |primary| &primary.host)
     }
 
+    /// True if it follows another instance than the primary, and no orchestrator notices. A former primary passes WAL
+    /// on, but no acknowledgments.
+    pub fn is_astray(&self, primary: &Self) -> bool {
+        let is_unnoticed = self.record.is_reader() || (self.streams() && !self.source().is_empty());
+        is_unnoticed && self.rule().is_some() && self.source() != primary.record.hostname
+    }
+
     /// The term of the newest rule that PostgreSQL has written.
     fn term(&self) -> Option<i64> {
         self.rule()?.rule_number.map(term)
@@ -232,6 +245,8 @@ pub fn roles(
     Roles {
         primary: leader.map(|leader| leader.record.pod().to_owned()),
         term: leader.and_then(ObservedPooler::term),
+        subterm: leader.and_then(|leader| leader.rule()?.rule_number).map_or(0, |rule| rule.leader_subterm),
+        lost_primary: lost_primary(poolers),
         promised: poolers.iter().filter_map(ObservedPooler::promised).max(),
         serving_writes,
         initialized: initialized(poolers, &unseen),
@@ -270,7 +285,7 @@ fn acknowledged(leader: &ObservedPooler, poolers: &[ObservedPooler], durability:
     let cohort = leader.rule().map_or(&[][..], |rule| &rule.cohort_members);
     let seen = |member: &Id| poolers.iter().find(|observed| observed.id() == *member);
     let others: Vec<Option<&ObservedPooler>> = cohort.iter().filter(counts).map(seen).collect();
-    if others.iter().flatten().any(|other| other.streams()) {
+    if others.iter().flatten().any(|other| other.streams() && !other.is_astray(leader)) {
         return Truth::True;
     }
     // While members join and leave, the rule may be empty for a moment.
@@ -296,6 +311,14 @@ fn leader(poolers: &[ObservedPooler]) -> Option<&ObservedPooler> {
     (number(leader).map(term) == Some(term(newest))).then_some(leader)
 }
 
+/// See [`Roles::lost_primary`].
+fn lost_primary(poolers: &[ObservedPooler]) -> Option<(String, i64)> {
+    let newest = poolers.iter().filter_map(ObservedPooler::rule).max_by_key(|rule| rule.rule_number)?;
+    let term = term(newest.rule_number?);
+    let lost = poolers.iter().find(|one| one.is_unreachable && one.record.id == newest.leader_id)?;
+    poolers.iter().all(|one| one.promised() <= Some(term)).then(|| (lost.record.pod().to_owned(), term))
+}
+
 fn term(number: RuleNumber) -> i64 {
     number.coordinator_term
 }
@@ -303,15 +326,12 @@ fn term(number: RuleNumber) -> i64 {
 fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTreeMap<String, PoolerState> {
     let cohort = leader.and_then(ObservedPooler::rule).map_or(&[][..], |rule| &rule.cohort_members);
     let leader_term = leader.and_then(ObservedPooler::term);
-    let host = leader.map(|leader| leader.record.hostname.as_str());
     let [leader_id, half_promoted] = [leader, half_promoted(poolers)].map(|one| one.map(ObservedPooler::id));
     let member = |observed: &ObservedPooler| {
         let id = observed.id();
         let role = if leader_id.as_ref() == Some(&id) { Role::Primary } else { Role::Standby };
         let is_reader = observed.record.is_reader();
-        // A former primary passes WAL on, so a reader may stream although it follows the wrong instance.
-        let is_astray =
-            is_reader && observed.rule().is_some() && host.is_some_and(|host| host != observed.source());
+        let is_astray = leader.is_some_and(|leader| observed.is_astray(leader));
         PoolerState {
             role: observed.rule().map(|_| role),
             is_reader,

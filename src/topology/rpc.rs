@@ -17,9 +17,11 @@ use tonic_prost::ProstCodec;
 use super::Error;
 use super::credentials::{ClientCredentials, ComponentTls};
 
-/// Default time limit of a call, including all endpoints that it tries. Calls with a longer limit must still
-/// connect within this time.
+/// Default time limit of a call, including all endpoints that it tries.
 pub const BOUND: Duration = Duration::from_secs(3);
+
+/// Time limit to connect to a pod. It is shorter than [`BOUND`], so that a lost node differs from a busy server.
+const CONNECT: Duration = Duration::from_secs(2);
 
 /// Time limit of one attempt to connect to an endpoint. A Service leads to the pods of a dead node for a minute, so a
 /// further attempt may reach another pod.
@@ -58,7 +60,7 @@ impl GrpcPeer {
         let endpoint = Endpoint { host: ip.to_string(), port: port.into() };
         Self::with(
             &endpoint,
-            BOUND,
+            CONNECT,
             components.map(|components| tls(&components.credentials, &components.server_name)),
         )
     }

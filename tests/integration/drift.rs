@@ -51,6 +51,31 @@ async fn edits_of_deployments_are_reverted() {
     }
 }
 
+/// The testbed has no metrics, but an autoscaler enforces its limits without them.
+#[tokio::test]
+async fn autoscaled_gateways_keep_their_number() {
+    const NAME: &str = "small-multigateway-a";
+    let namespace = Installation::shared().await.namespace("autoscaled").await;
+    let with = |fields: &str| {
+        SMALL.replace("        multiGateway:\n", &format!("        multiGateway:\n          {fields}\n"))
+    };
+    let has = async |pods: i32| {
+        let kept = |budget: &Value| budget["spec"]["minAvailable"] == pods - 1;
+        namespace.until("pdb", NAME, &format!("for {pods} pods"), kept).await;
+        converged(&namespace, "small").await;
+        assert_eq!(namespace.get("deployment", NAME).await.unwrap()["spec"]["replicas"], pods);
+    };
+    namespace.apply(&with("autoscaled: true")).await.unwrap();
+    has(1).await;
+    namespace.must(&["autoscale", "deployment", NAME, "--min=3", "--max=3"]).await;
+    has(3).await;
+    namespace.must(&["delete", "hpa", NAME]).await;
+    namespace.apply(&with("autoscaled: true\n          drainSeconds: 1")).await.unwrap();
+    has(3).await;
+    namespace.apply(SMALL).await.unwrap();
+    has(1).await;
+}
+
 /// `kubectl rollout restart` edits the pod template, which is reverted. The Event names the field that restarts
 /// pods.
 #[tokio::test]

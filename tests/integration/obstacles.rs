@@ -87,3 +87,16 @@ async fn etcd_is_not_rolled_out_while_a_member_is_missing() {
     assert_eq!(versions().await, "3 3 3");
     assert_eq!(namespace.get("pdb", "c-multigateway-a").await, None);
 }
+
+#[tokio::test]
+async fn the_refused_pod_of_a_restore_is_reported() {
+    let namespace = Installation::shared().await.namespace("restore-refused").await;
+    let mut cluster: Value = serde_saphyr::from_str(SMALL).unwrap();
+    let database = &mut cluster["spec"]["databases"]["templates"][0]["spec"];
+    database["pools"][0]["primary"]["serviceAccountName"] = json!("nobody");
+    let bucket = json!({"s3": {"bucket": "former", "region": "eu-west-1"}});
+    database["restoreFrom"] = json!({"cluster": "former", "database": "app", "repository": bucket});
+    namespace.apply(&cluster.to_string()).await.unwrap();
+    let parts = ["refuses a pod of Job", "Create the ServiceAccount"];
+    until_reported(&namespace, "multishard", "small-app-default-0-inf", "PodCannotStart", &parts).await;
+}

@@ -30,7 +30,7 @@ pub enum Action {
     },
     /// Repeats the election of a half-promoted instance.
     Reelect(String),
-    /// Tells a reader about the primary.
+    /// Tells a standby about the primary.
     Follow(String),
     /// Removes a stranded standby from the cohort. This creates a newer rule, so that it can follow again.
     Free(String),

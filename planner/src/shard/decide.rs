@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{
-    Action, Activity, Answer, BackupWait, Departure, ShardMemory, ShardState, Wait, backup, cohort, handover,
-    password, readers, recover, repair, rollout,
+    Action, Activity, Answer, BackupWait, Departure, ShardMemory, ShardState, Wait, astray, backup, cohort,
+    handover, password, recover, repair, rollout,
 };
 use crate::roles::Roles;
 
@@ -75,7 +75,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
         handover::of_refusing(shard, memory),
         handover::of_terminating(shard, memory),
         cohort::propose(shard, memory),
-        readers::propose(shard, memory),
+        astray::propose(shard, memory),
         repair::propose(shard, memory),
         password.clone().and_then(Result::ok),
         backup.clone().and_then(Result::ok).filter(|_| shard.backups.is_urgent),

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::mem;
 use std::time::Duration;
 
+use super::astray::Told;
 use super::handover::Tenure;
 use super::proven::Proven;
-use super::readers::Told;
 use super::recover::Faults;
 use super::repair::{self, Losses};
+use super::safety::FRESH;
 use super::{Action, Outcome, Pool, ShardState};
 use crate::Moment;
 
@@ -23,6 +24,10 @@ pub struct ShardMemory {
     shrunk: BTreeSet<String>,
     /// Moment since which no primary has served writes.
     unled_since: Option<Moment>,
+    /// The term and subterm of the last primary.
+    rule: Option<(i64, i64)>,
+    /// Moment at which the cohort was last seen to change within a term.
+    cohort_changed: Option<Moment>,
     pub(super) faults: Faults,
     pub(super) losses: Losses,
     pub(super) proven: Proven,
@@ -80,6 +85,13 @@ impl ShardMemory {
             shard.pods.iter().any(|pod| pod.pool == *pool && !pod.terminating && shard.is_leaving(pod))
         });
         self.unled_since = (!shard.roles.is_led()).then(|| self.unled_since.unwrap_or(shard.now));
+        if let Some(term) = shard.roles.term {
+            let before = self.rule.replace((term, shard.roles.subterm));
+            if before.is_some_and(|before| before.0 == term && before.1 != shard.roles.subterm) {
+                self.cohort_changed = Some(shard.now);
+            }
+        }
+        shard.has_new_cohort = !shard.now.is_due(self.cohort_changed, FRESH);
         self.tenure.update(shard);
         self.told.update(shard);
         // While a person works on a paused shard, no fault begins.

@@ -42,6 +42,7 @@ fn lacks_only_proof(last: &Roles, shard: &ShardState) -> bool {
     let is_unsure =
         |pod: &str| current.members.get(pod).map_or(!current.unseen.is_empty(), |member| member.unsure);
     shard.living(primary).is_some_and(|pod| pod.serving)
+        && current.lost_primary.is_none()
         && current.primary.as_deref().is_none_or(|pod| pod == primary)
         // A later promise means that an orchestrator is electing another primary.
         && current.promised <= last.promised

@@ -191,7 +191,9 @@ impl Guard {
             }
             Self::Settled => {
                 let pause = if roles.is_led() { FRESH } else { QUIET };
-                pod(&|pod| pod.ready_for < pause).map(Wait::JustReady)
+                // An orchestrator that has not reached a new pod yet removes it from the cohort again.
+                let new_cohort = shard.has_new_cohort.then_some(Wait::NewCohort);
+                pod(&|pod| pod.ready_for < pause).map(Wait::JustReady).or(new_cohort)
             }
             Self::CopiesOrPair if shard.rolls_pairs && shard.is_pair() => None,
             Self::Copies | Self::CopiesOrPair => {

@@ -36,6 +36,8 @@ pub struct ShardState {
     pub is_stale: bool,
     /// The roles that the poolers report.
     pub roles: Roles,
+    /// True if the cohort has just changed, and may do so again. The planner sets this from its memory.
+    pub has_new_cohort: bool,
     /// The password with which a new pod would start.
     pub password: Password,
     /// A volume that has not reached its size.

@@ -61,6 +61,8 @@ pub enum Wait {
     GoneMember(String),
     /// A pod has only just become ready.
     JustReady(String),
+    /// The cohort has only just changed.
+    NewCohort,
     /// Too few copies would remain without this pod.
     Copies(String),
     /// Too few copies would remain if a pool shrank.
@@ -146,6 +148,7 @@ impl fmt::Display for Wait {
             Self::Behind(pod) => write!(f, "pod {pod} must replay more WAL before it can become the primary"),
             Self::GoneMember(pod) => write!(f, "pod {pod} no longer exists, but is still in the cohort"),
             Self::JustReady(pod) => write!(f, "pod {pod} has only just become ready"),
+            Self::NewCohort => f.write_str("the cohort has only just changed"),
             Self::Copies(pod) => write!(
                 f,
                 "without pod {pod}, fewer instances would follow the primary than the durability policy needs; scale \

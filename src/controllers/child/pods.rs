@@ -10,18 +10,22 @@ use k8s_openapi::jiff::Timestamp;
 use kube::api::{Api, ListParams};
 use kube::core::Selector;
 use kube::{Resource, ResourceExt};
+use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{READY, StringMap, condition};
 use serde::de::DeserializeOwned;
 
 use super::{Child, Report};
 use crate::api_error;
-use crate::build::Manifest;
+use crate::build::{Manifest, restore};
 use crate::cluster_domain;
 use crate::controllers::context::Context;
+use crate::controllers::runtime::intervals::POLL_INTERVAL;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::obstacle::{self, Obstacle};
 
-/// Time for which any pod may wait. It is also the interval at which the causes are read, because no watch reports them.
+/// Label that Kubernetes gives the pods of a Job.
+pub const JOB_NAME: &str = "batch.kubernetes.io/job-name";
+/// Time for which any pod may wait. The causes are read at least this often, because no watch reports them.
 const USUAL_WAIT: Duration = Duration::from_secs(30);
 
 /// The pods with these labels. None if the API server does not answer.
@@ -29,54 +33,82 @@ pub async fn list(cx: &Context, namespace: &str, labels: StringMap) -> Option<Ve
     read(cx, namespace, &ListParams::default().labels_from(&Selector::from_iter(labels))).await
 }
 
-/// Adds the first obstacle of the child's pods to its report.
-pub async fn report_obstacle<K: Child>(child: &K, cx: &Context, built: &[Manifest], report: &mut Report) {
-    let lacks_pods = |manifest| {
-        let seen = cx.objects.get(&Manifest::key(manifest))?;
-        // During its rollout, a Deployment keeps enough old pods ready.
-        let has_new_pods = manifest.resource.kind == "Deployment" && seen.workload.is_outdated();
-        let lacks = has_new_pods || seen.workload.ready < seen.workload.desired;
-        (manifest.replicas().is_some() && lacks).then_some((manifest, seen))
-    };
-    let lacking: Vec<_> = built.iter().filter_map(lacks_pods).collect();
-    if lacking.is_empty() {
-        return;
-    }
-    report.next_poll = Some(report.next_poll.map_or(USUAL_WAIT, |poll| poll.min(USUAL_WAIT)));
-    let now = cx.clock.now().0;
-    let has_lasted = |since: Timestamp| now > since && now.duration_since(since).unsigned_abs() >= USUAL_WAIT;
-    let not_ready = condition(child.conditions(), READY).filter(|ready| ready.status == "False");
-    let Some(since) = not_ready.map(|ready| ready.last_transition_time.0) else { return };
-    if !has_lasted(since) {
-        return;
-    }
-    let mut found = None;
-    for (manifest, seen) in lacking {
-        found = obstacles(cx, manifest, &seen).await.into_iter().find(|one| has_lasted(one.since));
-        if found.is_some() {
-            break;
-        }
-    }
-    if found.is_none() {
-        let configured = &cx.environment.cluster_domain;
-        let actual = cluster_domain::other_than(configured).await;
-        found = actual.map(|actual| obstacle::of_domain(configured, &actual, since));
-    }
-    report.troubles.extend(found.map(|obstacle| obstacle.trouble));
+/// A workload or a Job that waits for pods.
+struct Waiting {
+    key: ObjectKey,
+    seen: Observed,
+    /// Labels of its pods.
+    labels: StringMap,
 }
 
-/// The obstacles of a workload and of its pods.
-async fn obstacles(cx: &Context, manifest: &Manifest, seen: &Observed) -> Vec<Obstacle> {
-    let (namespace, mut found) = (manifest.namespace.as_str(), Vec::new());
-    if manifest.resource.kind == "Deployment" {
-        let deployment =
-            Api::<Deployment>::namespaced(cx.client.clone(), namespace).get(&manifest.name).await;
-        found.extend(deployment.ok().as_ref().and_then(obstacle::of_deployment));
-    } else if seen.workload.existing < seen.workload.desired {
-        found.extend(obstacle::of_stateful_set(&manifest.name, &events(cx, namespace, &seen.uid).await));
+/// Adds the first obstacle of the child's pods to its report.
+pub async fn report_obstacle<K: Child>(child: &K, cx: &Context, built: &[Manifest], report: &mut Report) {
+    let (uid, memory) = (child.uid_str(), &cx.children.obstacles);
+    let workloads = built.iter().filter_map(|manifest| waiting_workload(cx, manifest));
+    let waiting: Vec<Waiting> = workloads.chain(waiting_restore(cx, uid)).collect();
+    if !waiting.is_empty() {
+        report.next_poll = Some(report.next_poll.map_or(USUAL_WAIT, |poll| poll.min(USUAL_WAIT)));
     }
-    let labels = manifest.match_labels().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-    let pods = list(cx, namespace, labels).await.unwrap_or_default();
+    let not_ready = condition(child.conditions(), READY).filter(|ready| ready.status == "False");
+    let since = not_ready.map(|ready| ready.last_transition_time.0);
+    let Some(since) = since.filter(|since| !waiting.is_empty() && has_lasted(cx, *since)) else {
+        memory.remove(uid);
+        return;
+    };
+    let now = cx.clock.moment();
+    if now.is_due(memory.get(uid).map(|(read, _)| read), POLL_INTERVAL) {
+        memory.insert(uid, (now, first_obstacle(cx, &waiting, since).await.map(|obstacle| obstacle.trouble)));
+    }
+    report.troubles.extend(memory.get(uid).and_then(|(_, trouble)| trouble));
+}
+
+fn has_lasted(cx: &Context, since: Timestamp) -> bool {
+    let now = cx.clock.now().0;
+    now > since && now.duration_since(since).unsigned_abs() >= USUAL_WAIT
+}
+
+fn waiting_workload(cx: &Context, manifest: &Manifest) -> Option<Waiting> {
+    let key = manifest.replicas().map(|_| manifest.key())?;
+    let seen = cx.objects.get(&key)?;
+    // During its rollout, a Deployment keeps enough old pods ready.
+    let has_new_pods = key.kind == "Deployment" && seen.workload.is_outdated();
+    let labels = || manifest.match_labels().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+    (has_new_pods || seen.workload.ready < seen.workload.desired).then(|| Waiting {
+        key,
+        seen,
+        labels: labels(),
+    })
+}
+
+/// The running Job of a child's restore. A drill does not count, because the child is ready without it.
+fn waiting_restore(cx: &Context, uid: &str) -> Option<Waiting> {
+    let runs = |seen: &Observed| seen.job.as_ref().is_some_and(|job| job.ended.is_none());
+    let mut objects = cx.objects.controlled_by(uid).into_iter();
+    let (key, seen) = objects.find(|(_, seen)| runs(seen) && seen.labels.contains_key(restore::REQUEST))?;
+    Some(Waiting { labels: [(JOB_NAME.to_owned(), key.name.to_string())].into(), key, seen })
+}
+
+/// The first obstacle that has lasted. The child has not been ready since `since`.
+async fn first_obstacle(cx: &Context, waiting: &[Waiting], since: Timestamp) -> Option<Obstacle> {
+    for one in waiting {
+        if let Some(found) = obstacles(cx, one).await.into_iter().find(|found| has_lasted(cx, found.since)) {
+            return Some(found);
+        }
+    }
+    let configured = &cx.environment.cluster_domain;
+    Some(obstacle::of_domain(configured, &cluster_domain::other_than(configured).await?, since))
+}
+
+/// The obstacles of a workload or a Job, and those of its pods.
+async fn obstacles(cx: &Context, Waiting { key, seen, labels }: &Waiting) -> Vec<Obstacle> {
+    let (namespace, mut found) = (key.namespace.as_str(), Vec::new());
+    if key.kind == "Deployment" {
+        let deployment = Api::<Deployment>::namespaced(cx.client.clone(), namespace).get(&key.name).await;
+        found.extend(deployment.ok().as_ref().and_then(obstacle::of_deployment));
+    } else if key.kind == "Job" || seen.workload.existing < seen.workload.desired {
+        found.extend(obstacle::of_events(&key.to_string(), &events(cx, namespace, &seen.uid).await));
+    }
+    let pods = list(cx, namespace, labels.clone()).await.unwrap_or_default();
     for pod in pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none()) {
         found.extend(obstacle_of(cx, namespace, pod).await);
     }

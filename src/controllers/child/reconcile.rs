@@ -36,7 +36,7 @@ pub struct Pass<'a> {
     pub wanted: Wanted,
     /// The result so far.
     pub result: Application,
-    /// What was done to the topology record.
+    /// Tells if the topology record was created, updated or left as it was.
     pub record: RecordWrite,
     standing: Standing,
 }
@@ -73,11 +73,11 @@ impl Pass<'_> {
     }
 }
 
-async fn reconcile<K: Child>(child: &K, cx: &Context) -> Result<Option<Duration>, Error> {
+async fn reconcile<K: Child>(child: &K, cx: &Arc<Context>) -> Result<Option<Duration>, Error> {
     if child.meta().deletion_timestamp.is_some() {
         return finalize(child, cx).await;
     }
-    let built = child.build(&cx.environment);
+    let built = child.manifests(cx);
     let standing = if child.paused() { Standing::Owner } else { roots::claim(child, cx).await };
     let mut pass = Pass {
         built: &built,
@@ -115,7 +115,7 @@ async fn finalize<K: Child>(child: &K, cx: &Context) -> Result<Option<Duration>,
         Finalization::Done => Ok(None),
         Finalization::Again => Ok(Some(finalizer::RETRY_INTERVAL)),
         Finalization::Waits(trouble) => {
-            let manifests = child.build(&cx.environment);
+            let manifests = child.manifests(cx);
             let survey = Survey::of(&manifests, |key| cx.objects.get(key));
             let report = Report { troubles: vec![trouble], ..Report::default() };
             write_status(child, cx, &survey, K::Findings::default(), report, None).await?;

@@ -9,12 +9,12 @@ use kube::ResourceExt;
 use multigres_certs::PeerSecrets;
 use multigres_crds::kind::{ChildKind, StoredObject};
 use multigres_crds::v1alpha1::MultigresCluster;
-use multigres_crds::{names, resolve, with_child_type};
+use multigres_crds::{labels, names, resolve, with_child_type};
 use multigres_planner::Reason;
 
 use crate::apply::OwnerReference;
 use crate::build::internal_tls as build;
-use crate::controllers::child::{Child, certificates, secrets, startup_secrets};
+use crate::controllers::child::{Child, certificate_in_use, certificates, secrets, startup_secrets};
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -35,15 +35,19 @@ pub async fn ensure(cluster: &MultigresCluster, cx: &Context) -> Result<(), Trou
     let known = known.unwrap_or_default();
     // A valid certificate lacks the names of an etcd that a cell has just got.
     let stays = || peers.renew_apart(&known, false, time).is_ok_and(|next| next == known);
-    if !now.is_due(checked, intervals[0].min(intervals[1])) && stays() {
-        return Ok(());
-    }
-    let stored = stored(cluster, cx, &names, known).await?;
+    let of_cluster = [(labels::CLUSTER.to_owned(), cluster.name_any())].into();
+    let oldest = certificate_in_use::oldest_instance(cx, namespace, &of_cluster);
     let note = |secrets: &PeerSecrets| {
-        if let Some(expiry) = peers.expiry(&secrets.shared) {
+        if let Some(stored) = peers.expiry(&secrets.shared) {
+            let expiry = certificate_in_use::expiry(stored, oldest, cx.environment.certificates.leaf);
             cx.clusters.certificate_expiry.insert(&owner.uid, expiry);
         }
     };
+    if !now.is_due(checked, intervals[0].min(intervals[1])) && stays() {
+        note(&known);
+        return Ok(());
+    }
+    let stored = stored(cluster, cx, &names, known).await?;
     note(&stored);
     certificates::check_clock(cx)?;
     let renewed = peers.renew_apart(&stored, has_started(cluster, cx, &stored), time);

@@ -5,7 +5,6 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::Resource;
 use kube::api::{Api, ApiResource, DeleteParams, Preconditions};
-use kube::core::Status;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 use multigres_planner::Reason;
@@ -19,6 +18,8 @@ use super::restore::{RestoreReport, while_paused};
 use super::superuser::{self, Review};
 use super::task::{Running, Task};
 use super::{failover, objects, status};
+use crate::client;
+use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
 use crate::controllers::context::Context;
 use crate::controllers::lost_topology;
@@ -27,7 +28,6 @@ use crate::metrics::RepairKind;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 use crate::topology::{Access, HandoverOrder, Id};
-use crate::{api_error, client};
 
 /// Time for which a handover still waits for its checkpoint once the pod of the primary terminates.
 const HURRIED_CHECKPOINT: Duration = Duration::from_secs(8);
@@ -129,7 +129,7 @@ impl Actor<'_> {
             Action::End { pod, uid, cause } => has_ended = self.end(pod, uid, cause).await?,
             Action::HandOver { from, to, cause } => self.hand_over(from, to, cause).await?,
             Action::Reelect(pod) => self.finish_promotion(pod).await?,
-            Action::Follow(pod) => self.point_reader(pod).await?,
+            Action::Follow(pod) => self.point_standby(pod).await?,
             Action::Free(pod) => {
                 self.leave_cohort(pod).await?;
                 let note = format!(
@@ -245,15 +245,15 @@ impl Actor<'_> {
         Ok(())
     }
 
-    /// Tells a reader about its primary in the background, because one that was a primary is rewound first.
-    async fn point_reader(&self, pod: &str) -> Result<(), Trouble> {
+    /// Tells a standby about its primary in the background, because one that was a primary is rewound first.
+    async fn point_standby(&self, pod: &str) -> Result<(), Trouble> {
         let Self { shard, cx, .. } = *self;
         let (global, id) = self.pooler(pod).await?;
         let Some(running) = Running::begin(shard, cx, Task::Repair(pod.to_owned())) else { return Ok(()) };
         let (topology, spec, pod) = (cx.topology.clone(), shard.spec.clone(), pod.to_owned());
         cx.shards.tasks.spawn(async move {
-            if let Err(error) = topology.point_reader(&global, &spec, &id).await {
-                tracing::warn!(%error, pod, "a reader was not told about its primary");
+            if let Err(error) = topology.point_standby(&global, &spec, &id).await {
+                tracing::warn!(%error, pod, "a standby was not told about its primary");
             }
             drop(running);
         });
@@ -382,33 +382,8 @@ impl Actor<'_> {
     }
 }
 
-/// True if a pod terminates because of a call.
-fn terminates(pod: &str, result: kube::Result<()>) -> Result<bool, Trouble> {
-    match result {
-        Ok(()) => Ok(true),
-        // The pod is already gone or replaced. The caches will show it.
-        Err(kube::Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(false),
-        Err(kube::Error::Api(status)) if is_refused_by_budget(&status) => {
-            let message = format!("pod {pod} cannot be evicted yet: {}", status.message);
-            Err(Trouble::passing(Reason::AwaitingDisruptionBudget, message))
-        }
-        Err(error) => Err(Trouble::passing(
-            Reason::ApiServerUnreachable,
-            format!("pod {pod}: {}", api_error::message(&error)),
-        )),
-    }
-}
-
-/// True if a disruption budget refuses an eviction for now, or if the pod has several budgets. Kubernetes evicts no
-/// pod that has several, and reports this as an internal error.
-fn is_refused_by_budget(status: &Status) -> bool {
-    status.code == 429 || (status.code == 500 && status.message.contains("more than one PodDisruptionBudget"))
-}
-
 #[cfg(test)]
 mod tests {
-    use super::*;
-
     #[test]
     fn no_other_controller_disrupts_instances() {
         crate::sources::each(|name, text| {
@@ -426,19 +401,5 @@ mod tests {
                 }
             }
         });
-    }
-
-    #[test]
-    fn a_second_disruption_budget_refuses_evictions() {
-        let several = "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.";
-        for (code, message, expected) in [
-            (429, "Cannot evict pod as it would violate the pod's disruption budget.", true),
-            (500, several, true),
-            (500, "etcdserver: leader changed", false),
-            (503, "", false),
-        ] {
-            let status = Status { code, message: message.to_owned(), ..Status::default() };
-            assert_eq!(is_refused_by_budget(&status), expected, "{code} {message}");
-        }
     }
 }

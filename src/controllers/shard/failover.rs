@@ -1,8 +1,7 @@
-//! Speeds up failovers: when the pod of a shard's primary terminates, the operator informs multiorch at once.
+//! Speeds up failovers: when the pod of a shard's primary terminates or cannot be reached, the operator calls multiorch.
 //!
-//! Without the operator, multiorch would notice the failure too, but would then wait some seconds in case the
-//! primary returns. The operator acts only if the API server reports that the pod is terminating or gone, never on
-//! suspicion. The next primary is still elected by multiorch.
+//! Without a call, multiorch notices the failure too, but then waits some seconds in case the primary returns. A call
+//! only skips this wait: multiorch decides by its own observations if the primary has failed, and elects the next one.
 
 mod calls;
 pub mod memory;
@@ -15,6 +14,7 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
 use multigres_crds::v1alpha1::{MultiShard, Truth};
+use multigres_planner::succession::lsn;
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 
@@ -68,20 +68,92 @@ pub fn on_change(cx: &Arc<Context>, change: &Change) {
     else {
         return;
     };
+    let recovery = recover(cx.clone(), leader.clone(), change.key.clone());
+    start(cx, leader, recovery);
+}
+
+/// Starts a failover if the primary accepts no connection although its pod runs, as when its node is lost. This happens
+/// once until a primary is seen again.
+pub fn on_roles(cx: &Arc<Context>, shard: &MultiShard, roles: &Roles) {
+    let (uid, hurried) = (shard.uid_str(), &cx.shards.failovers.hurried);
+    if roles.primary.is_some() {
+        hurried.remove(uid);
+    }
+    let Some((name, term)) = &roles.lost_primary else { return };
+    let pod = ObjectKey::new("Pod", shard.namespace_str(), name);
+    let runs = cx
+        .objects
+        .get(&pod)
+        .filter(|pod| !pod.deleting)
+        .and_then(|pod| pod.instance)
+        .is_some_and(|pod| pod.running);
+    if runs && !shard.spec.paused && cx.fence.is_open() && hurried.insert(uid, ()).is_none() {
+        let leader = Leader {
+            shard: ObjectRef::from_obj(shard),
+            shard_uid: uid.to_owned(),
+            cell: roles.members.get(name).map(|member| member.id.cell.clone()).unwrap_or_default(),
+            term: Some(*term),
+            promised: roles.promised,
+        };
+        start(cx, leader.clone(), recover_lost(cx.clone(), shard.clone(), leader, pod));
+    }
+}
+
+/// Runs a failover in the background, unless its shard has one.
+fn start(cx: &Arc<Context>, leader: Leader, recovery: impl Future<Output = ()> + Send + 'static) {
     if cx.shards.failovers.under_way.insert(&leader.shard_uid, ()).is_none() {
-        let (recovery, fence) = (recover(cx.clone(), leader, change.key.clone()), cx.fence.clone());
+        let cx = cx.clone();
         tokio::spawn(async move {
+            let _under_way = UnderWay { failovers: &cx.shards.failovers, leader: &leader };
             tokio::select! {
                 () = recovery => {}
-                () = fence.closed() => tracing::info!("stopped the calls for a failover: leadership was lost"),
+                () = cx.fence.clone().closed() => tracing::info!("stopped the calls for a failover: leadership was lost"),
             }
         });
     }
 }
 
+/// Calls an orchestrator while the primary cannot be reached, and shows no other sign of life.
+async fn recover_lost(cx: Arc<Context>, shard: MultiShard, leader: Leader, pod: ObjectKey) {
+    let Ok(global) = topology::of_shard(&shard, &cx).await else { return };
+    tracing::info!(pod = %pod.name, "the primary accepts no connection; multiorch is told");
+    let note =
+        format!("Pod {} of the primary accepts no connection; multiorch was asked to check it", pod.name);
+    let about = shard.object_ref(&());
+    let told = cx.events.of_pod(&about, &pod.name, EventReason::FailoverTriggered, note);
+    // The orchestrators of its own cell may be lost with it.
+    let mut cells = cells(&shard, &leader.cell);
+    cells.rotate_left(1);
+    let failover = async {
+        tokio::select! {
+            () = sign_of_life(&cx, &shard, &global, &pod) => {}
+            () = run_failover(&cx, &shard, &leader, &pod, cells) => {}
+        }
+    };
+    tokio::join!(failover, told);
+}
+
+/// Waits until a primary answers, the kubelet restarts a container of the lost one, or a standby replays more WAL. A
+/// primary writes a heartbeat each second, so only the operator is cut off from it in the last case.
+async fn sign_of_life(cx: &Context, shard: &MultiShard, global: &Access, pod: &ObjectKey) {
+    let mut before = Roles::default();
+    loop {
+        let staying = cx.objects.get(pod).filter(|pod| !pod.deleting).and_then(|pod| pod.instance);
+        let roles = cx.topology.roles(global, &shard.spec).await;
+        let replays = roles.members.iter().any(|(pod, now)| {
+            let then = before.members.get(pod).and_then(|then| lsn(&then.replayed));
+            then.is_some() && lsn(&now.replayed) > then
+        });
+        if roles.primary.is_some() || replays || staying.is_some_and(|pod| !pod.running) {
+            return;
+        }
+        before = roles;
+        sleep(CALL_INTERVAL).await;
+    }
+}
+
 /// Calls an orchestrator until it has replaced the primary.
 async fn recover(cx: Arc<Context>, leader: Leader, pod: ObjectKey) {
-    let _under_way = UnderWay { failovers: &cx.shards.failovers, leader: &leader };
     if let Some(shard) = cx.stores.shards.get(&leader.shard) {
         if timeout(HELD, is_handed_over(&cx, &shard, &leader, &pod)).await == Ok(true) {
             return;
@@ -95,7 +167,7 @@ async fn recover(cx: Arc<Context>, leader: Leader, pod: ObjectKey) {
         // Publish the Event in the background, so that it does not delay the failover.
         let about = shard.object_ref(&());
         let told = cx.events.of_pod(&about, &pod.name, EventReason::FailoverTriggered, note);
-        tokio::join!(run_failover(&cx, &shard, &leader, &pod), told);
+        tokio::join!(run_failover(&cx, &shard, &leader, &pod, cells(&shard, &leader.cell)), told);
     }
 }
 
@@ -123,14 +195,19 @@ fn hands_over(cx: &Context, shard: &MultiShard) -> bool {
     cx.shards.with(shard, |known| known.task == Some(Task::Handover))
 }
 
-async fn run_failover(cx: &Context, shard: &MultiShard, leader: &Leader, pod: &ObjectKey) {
+async fn run_failover(
+    cx: &Context,
+    shard: &MultiShard,
+    leader: &Leader,
+    pod: &ObjectKey,
+    cells: Vec<String>,
+) {
     let global = match topology::of_shard(shard, cx).await {
         Ok(global) => global,
         Err(trouble) => return tracing::warn!(trouble.message, "cannot request a failover"),
     };
     let ending = cx.objects.get(pod).map(|pod| pod.uid);
-    let cells = Mutex::new(cells(shard, &leader.cell));
-    let failover = ShardFailover { cx, shard, leader, pod, ending, global, cells };
+    let failover = ShardFailover { cx, shard, leader, pod, ending, global, cells: Mutex::new(cells) };
     let started = cx.clock.moment();
     let end = call_until_led(&failover).await;
     let elapsed = cx.clock.moment().since(started);

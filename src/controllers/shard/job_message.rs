@@ -7,10 +7,9 @@ use kube::ResourceExt;
 use kube::api::{Api, ListParams};
 
 use crate::api_error;
+use crate::controllers::child::pods::JOB_NAME;
 use crate::controllers::context::Context;
 
-/// Label that Kubernetes gives the pods of a Job.
-const JOB_NAME: &str = "batch.kubernetes.io/job-name";
 /// Reasons of a waiting container that need no action.
 const PASSING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 

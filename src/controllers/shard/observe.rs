@@ -5,6 +5,7 @@ mod instances;
 use std::time::Duration;
 
 use multigres_crds::kind::StoredObject;
+use multigres_crds::labels::Labels;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_crds::{defaults, labels};
@@ -16,7 +17,7 @@ use super::backups;
 use super::superuser::{self, Review};
 use super::task::Task;
 use crate::build::Manifest;
-use crate::controllers::child::{topology, volumes};
+use crate::controllers::child::{certificate_in_use, topology, volumes};
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
 use crate::topology::Roles;
@@ -61,10 +62,11 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         pools,
         pods,
         is_stale,
+        has_new_cohort: false,
         password: password.state(),
         growth: volumes::growing(shard, cx),
         handovers,
-        rolls_pairs: shard.spec.pods.has(Feature::PairRollouts),
+        rolls_pairs: shard.spec.pods.has(Feature::PairRollouts) || must_renew(shard, cx),
         has_readers: shard.spec.pods.has(Feature::Readers),
         rewinding: if let Some(Task::Repair(pod)) = task { Some(pod) } else { None },
         foreign: backups::stranger(shard, cx).map(|trouble| (trouble.reason, trouble.message)),
@@ -72,6 +74,15 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         roles,
     };
     Seen { state, password, rewritten }
+}
+
+/// True if an instance would otherwise keep its certificate until it expires.
+fn must_renew(shard: &MultiShard, cx: &Context) -> bool {
+    let labels = || Labels::of_shard(&shard.spec.names()).selector();
+    let (now, lifetime) = (cx.clock.now().0.into(), cx.environment.certificates.leaf);
+    shard.spec.pods.internal_tls_secret_ref.is_some()
+        && certificate_in_use::oldest_instance(cx, shard.namespace_str(), &labels())
+            .is_some_and(|created| certificate_in_use::is_urgent(created, now, lifetime))
 }
 
 fn handovers(MultiShard { spec, status, .. }: &MultiShard, is_under_way: bool) -> Handovers {

@@ -89,12 +89,13 @@ fn a_refusal_counts_until_a_pod_is_created() {
         ("failed quota: q: must specify limits.cpu", "add a LimitRange"),
         ("maximum memory usage per Container is 1Mi", "that the LimitRange allows"),
         ("violates PodSecurity", "security policy"),
+        ("unable to validate against any security context constraint", "assignedUserIds"),
         ("denied by a webhook", "Remove the cause"),
     ] {
         let refused = |second| event(second, "Warning", "FailedCreate", cause);
-        let message = of_stateful_set("s", &[refused(2), created()]).unwrap().trouble.message;
+        let message = of_events("Job j", &[refused(2), created()]).unwrap().trouble.message;
         assert!(message.contains(cause) && message.contains(remedy), "{message}");
-        assert_eq!(of_stateful_set("s", &[refused(1), created()]), None);
+        assert_eq!(of_events("Job j", &[refused(1), created()]), None);
     }
 }
 

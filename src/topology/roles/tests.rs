@@ -467,3 +467,38 @@ fn only_the_winner_of_the_last_election_counts_as_half_promoted() {
         assert_eq!(half_promoted(&[promoted("b", 4), other]).map(ObservedPooler::id), expected.map(id));
     }
 }
+
+#[test]
+fn a_standby_that_streams_from_another_standby_acknowledges_nothing() {
+    let following = |name: &str, source: &str| {
+        let mut pooler = says(name, "a", 2, 0);
+        let status = pooler.answer.as_mut().unwrap().status.as_mut().unwrap();
+        let source = PrimaryConnInfo { host: record(source, PoolerType::Replica).hostname.clone() };
+        status.replication_status.as_mut().unwrap().primary_conn_info = Some(source);
+        pooler
+    };
+    for (source, is_astray, serves) in [("a", false, True), ("b", true, Unknown)] {
+        let roles = roles(&[says("a", "a", 2, 0), following("c", source)], [], AtLeast2);
+        let member = &roles.members["pod-c"];
+        assert_eq!(
+            (member.is_astray, member.streaming, roles.serving_writes),
+            (is_astray, !is_astray, serves)
+        );
+    }
+}
+
+#[test]
+fn a_primary_is_lost_if_it_accepts_no_connection_and_no_election_has_begun() {
+    let silent = |name| ObservedPooler::new(record(name, PoolerType::Primary), None);
+    let mut recruited = says("b", "a", 2, 0);
+    let consensus = recruited.answer.as_mut().unwrap().consensus_status.as_mut().unwrap();
+    consensus.term_revocation = Some(TermRevocation { revoked_below_term: 3, ..Default::default() });
+    for (what, poolers, expected) in [
+        ("unreachable", [silent("a").unreachable(true), says("b", "a", 2, 0)], Some(("pod-a".to_owned(), 2))),
+        ("busy", [silent("a"), says("b", "a", 2, 0)], None),
+        ("replaced", [silent("a").unreachable(true), says("b", "b", 3, 0)], None),
+        ("being replaced", [silent("a").unreachable(true), recruited], None),
+    ] {
+        assert_eq!(roles(&poolers, [], AtLeast2).lost_primary, expected, "{what}");
+    }
+}

@@ -32,13 +32,18 @@ fn proven_roles_are_shown_for_some_seconds_without_proof() {
 fn the_status_shows_at_once_what_is_certain() {
     let standby: Change = |shard| shard.member("a-0").unsure = true;
     let refuses: Change = |shard| shard.roles.serving_writes = Truth::False;
-    let cases: [(&str, &[Change], bool); 10] = [
+    let cases: [(&str, &[Change], bool); 11] = [
         ("the primary is busy", &[busy, |shard| shard.roles.primary = None], true),
         ("a standby is busy", &[standby], true),
         (
             "the topology does not answer",
             &[|shard| shard.roles = Roles { unseen: vec![String::new()], ..Roles::default() }],
             true,
+        ),
+        (
+            "the primary accepts no connection",
+            &[busy, |shard| shard.roles.lost_primary = Some(("a-1".into(), 3))],
+            false,
         ),
         ("the primary does not serve", &[refuses], false),
         ("the primary does not serve, and a standby is busy", &[refuses, standby], false),

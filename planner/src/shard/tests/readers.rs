@@ -137,3 +137,27 @@ fn readers_that_wait_for_a_primary_do_not_delay_it() {
         [Ok(()), Ok(())]
     );
 }
+
+#[test]
+fn a_voter_that_streams_from_another_standby_is_told_even_without_writes() {
+    let mut passes = Passes::new(shard(), |shard| {
+        (shard.member("a-0").is_astray, shard.member("a-0").streaming) = (true, false);
+        shard.unlead();
+        shard.roles.promised = shard.roles.term;
+    });
+    assert_eq!(passes.during(0..7), "0: tell a-0, 5: tell a-0");
+    passes.shard.roles.promised = Some(i64::MAX);
+    assert_eq!(passes.during(7..15), "", "an election is under way");
+}
+
+#[test]
+fn a_rollout_waits_until_the_cohort_has_stopped_changing() {
+    let mut passes = Passes::new(shard(), |shard| shard.roles.term = Some(1));
+    passes.at(0);
+    passes.shard.named("a-0").outdated = Some(Outdated::Template);
+    for second in 1..=20 {
+        passes.shard.roles.subterm += 2;
+        assert_eq!(passes.at(second).rollout_wait, Some(Wait::NewCohort));
+    }
+    assert_eq!(passes.during(21..31), "30: evict a-0");
+}

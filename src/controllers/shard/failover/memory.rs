@@ -12,6 +12,8 @@ pub struct Failovers {
     pub(super) leaders: PerObject<Leader>,
     /// The failovers in progress, by uid of the shard.
     pub(super) under_way: PerObject<()>,
+    /// The shards for whose lost primary the orchestrators were called.
+    pub(super) hurried: PerObject<()>,
     /// The last known primary and its term, by shard.
     primaries: PerObject<(String, Option<i64>)>,
     shards: Waker<MultiShard>,
@@ -47,7 +49,8 @@ impl Failovers {
     pub fn new(memories: &Memories, shards: Waker<MultiShard>) -> Self {
         let (leaders, under_way) =
             (PerObject::new(memories, "leaders"), PerObject::new(memories, "failovers"));
-        Self { leaders, under_way, primaries: PerObject::new(memories, "primaries"), shards }
+        let hurried = PerObject::new(memories, "lost primaries");
+        Self { leaders, under_way, hurried, primaries: PerObject::new(memories, "primaries"), shards }
     }
 
     /// Stores the primary of a shard. Returns the former one if it was another pod. `recorded` is the primary in
