@@ -64,24 +64,31 @@ impl Runner {
             return Ok(Completion::ignored_with(reason));
         }
         let mut shared = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut result = self.attempt(scenario, &mut shared)?;
+        if !soak::is_wanted() && result.as_ref().is_err_and(is_timeout) {
+            // On a busy machine, any step can exceed its time limit. A soak run counts such failures.
+            eprintln!("retrying on a new cluster after a timeout: {}", scenario.name);
+            self.retries.fetch_add(1, Ordering::Relaxed);
+            result = self.attempt(scenario, &mut shared)?;
+        }
+        result.map_err(|error| in_words(&error)).map(|()| Completion::Completed)
+    }
+
+    /// Runs a scenario on its bench. The outer error is one of the bench.
+    fn attempt(&self, scenario: &Scenario, shared: &mut SharedBench) -> Result<anyhow::Result<()>, Failed> {
         if let Some(options) = scenario.own_nodes {
-            self.end(&mut shared)?;
+            self.end(shared)?;
             *shared = SharedBench::Ready(self.start(options())?);
         } else if let SharedBench::NotStarted = *shared {
             *shared = SharedBench::Failed;
             *shared = SharedBench::Ready(self.start(NodeOptions::default())?);
         }
         let SharedBench::Ready(bench) = &mut *shared else { return Err("the node did not start".into()) };
-        let mut result = self.run_scenario(scenario, bench);
+        let result = self.run_scenario(scenario, bench);
         if scenario.own_nodes.is_some() {
-            self.end(&mut shared)?;
-        } else if !soak::is_wanted() && result.as_ref().is_err_and(is_timeout) {
-            // On a busy machine, any step can exceed its time limit. A soak run counts such failures.
-            eprintln!("retrying on a new cluster after a timeout: {}", scenario.name);
-            self.retries.fetch_add(1, Ordering::Relaxed);
-            result = self.run_scenario(scenario, bench);
+            self.end(shared)?;
         }
-        result.map_err(|error| in_words(&error)).map(|()| Completion::Completed)
+        Ok(result)
     }
 
     fn start(&self, options: NodeOptions) -> Result<Box<Bench>, Failed> {

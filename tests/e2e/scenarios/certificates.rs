@@ -1,4 +1,4 @@
-//! Certificates between the instances of a shard. The pgBackRest of a standby uses them to reach the primary.
+//! Renewals of certificates: those with which the pgBackRest of a standby reaches the primary, and that of the components.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
@@ -14,9 +14,11 @@ use tokio::time::{sleep, timeout};
 
 use super::backups::{ended, part, request};
 use super::failover::primary;
+use super::internal_tls;
 use crate::bench::{Bench, operator_is_scaled};
-use crate::cluster::{Cluster, INTERVAL, PATIENCE, Seen};
+use crate::cluster::{Cluster, INTERVAL, PATIENCE, Seen, create_namespace};
 use crate::episode::Episode;
+use crate::report::Report;
 
 const OPERATOR: [&str; 3] = ["-n", "multigres-system", "deployment/multigres-operator"];
 /// Lifetime of the certificates. They are renewed after a third of it, and pods get the new ones within two
@@ -29,17 +31,14 @@ pub async fn certificates_are_renewed_automatically(bench: &mut Bench) -> anyhow
     let (cluster, node) = bench.cluster().await?;
     let renewed = are_renewed(cluster, node).await;
     // Restore the operator even after a failure, because the next attempt and other scenarios use it.
-    let undone = change_operator(cluster, node, &["rollout", "undo"]).await;
+    let undone = change_operator(&cluster.report, node, &["rollout", "undo"]).await;
     renewed.and(undone)
 }
 
 async fn are_renewed(cluster: &Cluster, node: &Node) -> anyhow::Result<()> {
     let seen = cluster.see().await?;
     let secret = seen.shard().context("there is a shard")?.spec.names().pgbackrest();
-    let argument = format!("--certificate-lifetime={}s", LIFETIME.as_secs());
-    let shorter =
-        json!([{"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": argument}]);
-    change_operator(cluster, node, &["patch", "--type=json", "-p", &shorter.to_string()]).await?;
+    shorten_lifetime(&cluster.report, node).await?;
     let episode = Episode::begin(cluster, "certificates between instances renewed").disrupting_none();
 
     // The existing certificate would be valid for months, so remove it.
@@ -63,6 +62,33 @@ async fn are_renewed(cluster: &Cluster, node: &Node) -> anyhow::Result<()> {
     episode.end(cluster).await
 }
 
+/// A shard of two instances is not rolled out before revision 6, except before its certificate expires.
+pub async fn a_pair_outlives_its_certificate(bench: &mut Bench) -> anyhow::Result<()> {
+    shorten_lifetime(&bench.report, &bench.node).await?;
+    let mut manifest = internal_tls::manifest();
+    let pair = manifest.text.replace("          replica: {replicas: 1}\n", "");
+    manifest.text = pair.replace("\nspec:\n", "\nspec:\n  workloadRevision: 5\n");
+    create_namespace(&bench.node, manifest.namespace).await?;
+    let cluster = Cluster::serving(&bench.node, &bench.report, manifest).await?;
+    let before = cluster.see().await?;
+    ensure!(before.pods.len() == 2, "the shard has {} instances", before.pods.len());
+    sleep(LIFETIME).await;
+    let after = cluster.see().await?;
+    let kept = after.pods.iter().find(|pod| before.pods.iter().any(|old| old.uid() == pod.uid()));
+    ensure!(kept.is_none(), "{:?} has an expired certificate", kept.map(ResourceExt::name_any));
+    cluster.advance(20).await?;
+    let lost = cluster.journal.lost(PATIENCE).await?;
+    ensure!(lost.is_empty(), "acknowledged writes are lost: {lost:?}");
+    Ok(())
+}
+
+async fn shorten_lifetime(report: &Report, node: &Node) -> anyhow::Result<()> {
+    let argument = format!("--certificate-lifetime={}s", LIFETIME.as_secs());
+    let shorter =
+        json!([{"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": argument}]);
+    change_operator(report, node, &["patch", "--type=json", "-p", &shorter.to_string()]).await
+}
+
 /// A command that succeeds if the pgBackRest server of a pod presents one of the new certificates. The one with which
 /// it has started is still valid, so a backup alone does not prove that.
 fn presents_short_lived() -> String {
@@ -71,10 +97,10 @@ fn presents_short_lived() -> String {
 }
 
 /// Changes the Deployment of the operator, and waits until its pods are replaced.
-async fn change_operator(cluster: &Cluster, node: &Node, change: &[&str]) -> anyhow::Result<()> {
+async fn change_operator(report: &Report, node: &Node, change: &[&str]) -> anyhow::Result<()> {
     let kubectl = node.kubectl();
     let output = kubectl.must(change.iter().chain(&OPERATOR)).await?;
-    cluster.report.command(&format!("kubectl {} {}", change.join(" "), OPERATOR.join(" ")), &output);
+    report.command(&format!("kubectl {} {}", change.join(" "), OPERATOR.join(" ")), &output);
     kubectl.must(["rollout", "status", "--timeout=4m"].iter().chain(&OPERATOR)).await?;
     operator_is_scaled(node).await
 }

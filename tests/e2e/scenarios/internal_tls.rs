@@ -53,7 +53,7 @@ pub async fn a_cluster_works_with_internal_tls(bench: &mut Bench) -> anyhow::Res
     delete_namespace(&bench.node, NAMESPACE).await
 }
 
-fn manifest() -> Manifest {
+pub fn manifest() -> Manifest {
     let sample = two_cells().within(NAMESPACE);
     let topology = "  globalTopoServer:\n";
     let text = sample.text.replace(topology, &format!("  tls: {{internal: true}}\n{topology}"));

@@ -3,6 +3,7 @@
 mod backups;
 mod boundary;
 mod bringup;
+mod cascade;
 mod cell_etcd;
 mod certificates;
 mod clients;
@@ -113,11 +114,11 @@ macro_rules! soak {
     };
 }
 
-/// A long scenario on three workers.
-macro_rules! on_workers {
-    ($theme:ident::$name:ident, $title:literal) => {
-        Scenario { own_nodes: Some(nodes::options), ..long!(soak $theme::$name, $title) }
-    };
+impl Scenario {
+    /// The same scenario on nodes of its own.
+    const fn on(self, nodes: fn() -> NodeOptions) -> Self {
+        Self { own_nodes: Some(nodes), ..self }
+    }
 }
 
 /// All scenarios, in the order in which they run.
@@ -172,6 +173,10 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(
         stranded::a_primary_with_only_stranded_standbys_is_replaced,
         "An unfinished election strands all standbys"
+    ),
+    scenario!(
+        cascade::a_standby_that_missed_a_handover_follows_the_primary,
+        "A standby streams from another one"
     ),
     scenario!(volumes::volumes_grow_online, "Volumes are expanded"),
     long!(volumes::a_full_volume_causes_a_failover, "A volume is full"),
@@ -243,6 +248,16 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(etcd::a_member_that_lost_its_volume_is_replaced, "An etcd member loses its volume"),
     long!(etcd::members_are_added_and_removed, "The number of etcd members changes"),
     scenario!(online::the_status_was_always_correct, "Errors of the status"),
-    on_workers!(nodes::three_cells_survive_each_fault, "Nodes fail under the manifest for production"),
-    on_workers!(nodes::one_cell_survives_each_fault, "Nodes fail under a cluster with one cell"),
+    long!(certificates::a_pair_outlives_its_certificate, "The certificate of two instances expires")
+        .on(NodeOptions::default),
+    scenario!(nodes::the_node_of_the_primary_dies, "A node dies, and all are drained").on(nodes::workers),
+    long!(soak nodes::three_cells_survive_each_fault, "Nodes fail under the manifest for production")
+        .on(nodes::with_official_image),
+    long!(soak nodes::one_cell_survives_each_fault, "Nodes fail under a cluster with one cell")
+        .on(nodes::workers),
+    long!(nodes::a_cell_with_most_voters_stops_writes, "A cell fails about which admission warns")
+        .on(nodes::workers),
+    long!(nodes::the_quick_start_depends_on_its_node, "The node of the quick start is drained and dies")
+        .on(nodes::workers),
+    long!(nodes::assigned_user_ids_work, "The platform assigns the user ids").on(nodes::with_official_image),
 ];

@@ -1,8 +1,10 @@
 //! Three workers fail in a seeded series, while a client on each of them writes and reads.
 
+mod assigned_ids;
 mod faults;
 mod layouts;
 mod table;
+mod warned;
 
 use std::time::{Duration, Instant};
 
@@ -10,33 +12,69 @@ use anyhow::{Context, ensure};
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
+use testbed::NodeFault;
 
-pub use layouts::options;
+pub use assigned_ids::assigned_user_ids_work;
+pub use layouts::{with_official_image, workers};
+pub use warned::{a_cell_with_most_voters_stops_writes, the_quick_start_depends_on_its_node};
 
 use crate::bench::{Bench, operator_is_scaled};
 use crate::cluster::Cluster;
 use crate::history::Clients;
 use crate::soak;
-use faults::{FAULTS, Fault, worker_of};
+use faults::{FAULTS, Fault, worker_of_primary};
 use table::Row;
 
 /// The indexes of the workers, and of their clients.
 const WORKERS: [usize; 3] = [0, 1, 2];
 
+/// A fault, the distance of its worker from that of the primary, and the time for which a worker is down at least.
+type Blow = (Fault, usize, Duration);
+
 pub async fn three_cells_survive_each_fault(bench: &mut Bench) -> anyhow::Result<()> {
-    let (cluster, clients) = layouts::production(bench).await?;
-    survives(bench, &cluster, &clients).await
+    let (cluster, clients) = layouts::production(bench, &[]).await?;
+    survives(bench, &cluster, &clients, &series()?).await
 }
 
 pub async fn one_cell_survives_each_fault(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, clients) = layouts::one_cell(bench).await?;
-    survives(bench, &cluster, &clients).await
+    survives(bench, &cluster, &clients, &series()?).await
 }
 
-async fn survives(bench: &mut Bench, cluster: &Cluster, clients: &Clients) -> anyhow::Result<()> {
+/// The short form.
+pub async fn the_node_of_the_primary_dies(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, clients) = layouts::one_cell(bench).await?;
+    let series = [Fault::Node(NodeFault::Killed), Fault::Drains].map(|fault| (fault, 0, Duration::ZERO));
+    survives(bench, &cluster, &clients, &series).await
+}
+
+/// Each round has each fault once, in its own order. Two of three faults hit the primary's worker.
+fn series() -> anyhow::Result<Vec<Blow>> {
+    let mut random = StdRng::seed_from_u64(soak::first_seed().try_into()?);
+    let length = if soak::is_wanted() { soak::repeats() } else { FAULTS.len() };
+    let mut series = Vec::new();
+    while series.len() < length {
+        let mut round = FAULTS;
+        round.shuffle(&mut random);
+        series.extend(round.into_iter().rev().map(|fault| {
+            let distance = [0, 0, 0, 0, 1, 2][random.random_range(0..6)];
+            // Kubernetes notices after 50 s that a node is gone.
+            (fault, distance, Duration::from_secs(random.random_range(20..70)))
+        }));
+    }
+    series.truncate(length);
+    Ok(series)
+}
+
+async fn survives(
+    bench: &mut Bench,
+    cluster: &Cluster,
+    clients: &Clients,
+    series: &[Blow],
+) -> anyhow::Result<()> {
     let seed = soak::first_seed();
     let mut rows = Vec::new();
-    let played = play(bench, cluster, clients, seed, &mut rows).await;
+    let played = play(bench, cluster, clients, series, &mut rows).await;
     // Replicas of the operator end with their node, and when they lose their Lease.
     bench.exits.excuse();
     bench.report.table(&format!("SEED={seed}"), &table::of(&rows));
@@ -51,28 +89,16 @@ async fn survives(bench: &mut Bench, cluster: &Cluster, clients: &Clients) -> an
     Ok(())
 }
 
-/// Each round has each fault once, in its own order. Two of three faults hit the primary's worker.
 async fn play(
     bench: &mut Bench,
     cluster: &Cluster,
     clients: &Clients,
-    seed: usize,
+    series: &[Blow],
     rows: &mut Vec<Row>,
 ) -> anyhow::Result<()> {
-    let mut random = StdRng::seed_from_u64(seed.try_into()?);
-    let mut round = Vec::new();
-    for number in 1..=if soak::is_wanted() { soak::repeats() } else { FAULTS.len() } {
-        if round.is_empty() {
-            round = FAULTS.to_vec();
-            round.shuffle(&mut random);
-        }
-        let fault = round.pop().context("a round has faults")?;
-        let before = cluster.ready().await?;
-        let primary =
-            worker_of(&bench.node, before.primary().and_then(|pod| before.pod(pod)).context("no primary")?)?;
-        let victim = (primary + [0, 0, 0, 0, 1, 2][random.random_range(0..6)]) % WORKERS.len();
-        // Kubernetes notices after 50 s that a node is gone.
-        let lasts = Duration::from_secs(random.random_range(20..70));
+    for (number, &(fault, distance, lasts)) in (1..).zip(series) {
+        let primary = worker_of_primary(&bench.node, cluster).await?;
+        let victim = (primary + distance) % WORKERS.len();
         let names = (bench.node.workers()[victim].name(), bench.node.workers()[primary].name());
         bench
             .report

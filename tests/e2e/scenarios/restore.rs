@@ -308,7 +308,7 @@ async fn drills_detect_damage(node: &Node, cluster: &Cluster) -> anyhow::Result<
 }
 
 /// Waits for a finished drill that meets a condition.
-async fn drill(
+pub async fn drill(
     cluster: &Cluster,
     what: &str,
     is_such: impl Fn(&DrillStatus) -> bool,

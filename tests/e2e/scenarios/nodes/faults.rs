@@ -42,6 +42,12 @@ pub fn worker_of(node: &Node, pod: &Pod) -> anyhow::Result<usize> {
     worker.with_context(|| format!("pod {} runs on no worker", pod.name_any()))
 }
 
+/// Index of the worker on which the primary runs, once the cluster is Ready.
+pub async fn worker_of_primary(node: &Node, cluster: &Cluster) -> anyhow::Result<usize> {
+    let seen = cluster.ready().await?;
+    worker_of(node, seen.primary().and_then(|pod| seen.pod(pod)).context("no primary")?)
+}
+
 /// Drains one worker after another, as an upgrade of the nodes does. Only disruption budgets make it wait.
 pub async fn drain_all(node: &Node, cluster: &Cluster, first: usize) -> anyhow::Result<()> {
     for worker in node.workers().iter().cycle().skip(first).take(node.workers().len()) {

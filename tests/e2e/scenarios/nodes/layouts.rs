@@ -30,42 +30,84 @@ const BUCKET: (&str, &str) = (
      credentialsSecretRef: {name: s3-keys}, caSecretRef: {name: s3-ca}}",
 );
 
+/// Words of the warnings about layouts whose writes stop with one of the workers.
+const WARNINGS: [&str; 3] = ["can stop with cell", "share a node", "no failover if"];
+const SURVIVES: Forecast = Forecast { warning: None, workers: WORKERS.len() };
+
+/// What is expected of a layout before any fault.
+struct Forecast {
+    /// Words of admission's warning that writes stop with a worker. None if there must be no such warning.
+    warning: Option<&'static str>,
+    /// Number of workers with instances.
+    workers: usize,
+}
+
 /// A worker in each zone of `docs/production.md`, and images with the default names.
-pub fn options() -> NodeOptions {
+pub fn workers() -> NodeOptions {
     let images = vec![
         Image::etcd().named(defaults::ETCD_IMAGE),
         Image::multigres().named(defaults::MULTIGRES_IMAGE),
         Image::pgctld().named(defaults::POSTGRES_IMAGE),
-        Image::postgres_17("17.7"),
     ];
     let workers = ["a", "b", "c"].map(|zone| format!("eu-central-1{zone}")).into();
     NodeOptions { images, workers, labels: Vec::new(), ..NodeOptions::default() }
 }
 
-/// The manifest of `docs/production.md`, with the testbed's bucket and less CPU and memory.
-pub async fn production(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
+/// The same, with the image of PostgreSQL that `docs/production.md` names.
+pub fn with_official_image() -> NodeOptions {
+    let mut options = workers();
+    options.images.push(Image::postgres_17("17.7"));
+    options
+}
+
+/// The manifest of `docs/production.md`, with the testbed's bucket, less CPU and memory, and further changes.
+pub async fn production(bench: &mut Bench, changes: &[(&str, &str)]) -> anyhow::Result<(Cluster, Clients)> {
     let page = include_str!("../../../../docs/production.md");
     let text = page.split("```").find_map(|block| block.strip_prefix("yaml\n")).context("no manifest")?;
     let smaller = (
         r#"{requests: {cpu: "2", memory: 8Gi}, limits: {memory: 8Gi}}"#,
         "{requests: {cpu: 250m, memory: 1Gi}, limits: {memory: 1Gi}}",
     );
-    let manifest =
-        manifest("production.yaml", text, &[smaller, ("shop-gateway-tls", "gateway-certificate")])?;
+    let always = [BUCKET, smaller, ("shop-gateway-tls", "gateway-certificate")];
+    let manifest = manifest("production.yaml", text, &[&always, changes].concat())?;
     let authority = Authority::new()?;
     create_namespace(&bench.node, NAMESPACE).await?;
     store(&bench.node.kubectl(), NAMESPACE, &authority.server_named(&[SERVICE])?).await?;
-    online(bench, manifest, |gateway| gateway.verifying(&authority.identity().certificate, SERVICE)).await
+    let secure = |gateway: Gateway| gateway.verifying(&authority.identity().certificate, SERVICE);
+    online(bench, manifest, &SURVIVES, secure).await
 }
 
 pub async fn one_cell(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
+    plain(bench, manifest("one-cell.yaml", include_str!("../../one-cell.yaml"), &[BUCKET])?, &SURVIVES).await
+}
+
+/// Two instances in the cell of the first worker, and one in that of the second.
+pub async fn two_and_one(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
+    let manifest = manifest("two-and-one.yaml", include_str!("../../two-and-one.yaml"), &[BUCKET])?;
+    plain(bench, manifest, &Forecast { warning: Some("can stop with cell \"zone-a\""), workers: 2 }).await
+}
+
+/// The manifest of the README, with the names of the other layouts.
+pub async fn quick_start(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
+    let page = include_str!("../../../../README.md");
+    let text = page.split("EOF").find_map(|block| block.strip_prefix("'\n")).context("no manifest")?;
+    let names = [("{name: demo}", "{name: shop, namespace: shop}"), ("name: app", "name: orders")];
+    let forecast = Forecast { warning: Some("share a node"), workers: 1 };
+    plain(bench, manifest("quick-start.yaml", text, &names)?, &forecast).await
+}
+
+async fn plain(
+    bench: &mut Bench,
+    manifest: Manifest,
+    forecast: &Forecast,
+) -> anyhow::Result<(Cluster, Clients)> {
     create_namespace(&bench.node, NAMESPACE).await?;
-    online(bench, manifest("one-cell.yaml", include_str!("../../one-cell.yaml"), &[])?, Ok).await
+    online(bench, manifest, forecast, Ok).await
 }
 
 fn manifest(file: &'static str, text: &str, changes: &[(&str, &str)]) -> anyhow::Result<Manifest> {
     let mut text = text.to_owned();
-    for (from, to) in changes.iter().chain([&BUCKET]) {
+    for (from, to) in changes {
         ensure!(text.contains(from), "{from:?} is not in {file}");
         text = text.replace(from, to);
     }
@@ -78,10 +120,16 @@ fn manifest(file: &'static str, text: &str, changes: &[(&str, &str)]) -> anyhow:
 async fn online(
     bench: &mut Bench,
     manifest: Manifest,
+    forecast: &Forecast,
     secure: impl FnOnce(Gateway) -> anyhow::Result<Gateway>,
 ) -> anyhow::Result<(Cluster, Clients)> {
     let kubectl = bench.node.kubectl();
     serve_buckets(&kubectl, &bench.report).await?;
+    let told = kubectl.run_with_stdin(["apply", "--dry-run=server", "-f", "-"], &manifest.text).await?.stderr;
+    match forecast.warning {
+        Some(warning) => ensure!(told.contains(warning), "admission does not warn: {told}"),
+        None => ensure!(!WARNINGS.iter().any(|words| told.contains(words)), "admission warns: {told}"),
+    }
     let service = json!({
         "apiVersion": "v1", "kind": "Service", "metadata": {"name": SERVICE, "namespace": NAMESPACE},
         "spec": {
@@ -97,7 +145,7 @@ async fn online(
     cluster.show(&["get", "pods", "--all-namespaces", "-o", "wide"]).await?;
     let used =
         seen.pods.iter().map(|pod| worker_of(&bench.node, pod)).collect::<anyhow::Result<BTreeSet<_>>>()?;
-    ensure!(used == WORKERS.into(), "two instances share a worker");
+    ensure!(used.len() == forecast.workers, "the instances run on the workers {used:?}");
 
     let service = SocketAddr::new(bench.node.service_address(NAMESPACE, SERVICE).await?, POSTGRES);
     let gateways = bench
