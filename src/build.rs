@@ -48,6 +48,8 @@ mod volume;
 #[cfg(test)]
 mod tests;
 
+use std::time::Duration;
+
 use multigres_certs::Timing;
 use multigres_crds::defaults;
 
@@ -73,6 +75,8 @@ pub struct Environment {
     pub operator_namespace: String,
     /// Lifetimes of the certificates that the instances of a shard present to each other.
     pub certificates: Timing,
+    /// Lifetime of the certificate that the components of a cluster present to each other.
+    pub internal_lifetime: Duration,
 }
 
 impl Default for Environment {
@@ -81,6 +85,7 @@ impl Default for Environment {
             cluster_domain: CLUSTER_DOMAIN.to_owned(),
             operator_namespace: defaults::OPERATOR_NAMESPACE.to_owned(),
             certificates: Timing::default(),
+            internal_lifetime: internal_tls::LIFETIME,
         }
     }
 }

@@ -202,6 +202,10 @@ fn dependencies(
             cluster_domain: args.cluster_domain.clone(),
             operator_namespace: args.namespace.clone(),
             certificates: args.certificates.timing(),
+            internal_lifetime: args
+                .certificates
+                .certificate_lifetime
+                .unwrap_or(Environment::default().internal_lifetime),
         },
         topology: args.topology.connect(),
         server_clock: clients.server_clock(),

@@ -31,16 +31,18 @@ const FILES: [&str; 3] = ["tls.crt", "tls.key", "ca.crt"];
 /// Largest number of members of the global etcd. The certificate names all of them, so that it does not depend on their number.
 const ETCD_MEMBERS: i32 = 7;
 const DAY: Duration = Duration::from_hours(24);
-/// Each renewal replaces all pods, so these lifetimes are longer than those of other certificates.
-const TIMING: Timing =
-    Timing { authority: DAY.saturating_mul(3650), leaf: DAY.saturating_mul(365), settle: SETTLE };
+/// Lifetime of the certificate. Each renewal replaces all pods, so it is longer than that of other certificates.
+pub(super) const LIFETIME: Duration = DAY.saturating_mul(365);
+const AUTHORITY_LIFETIME: Duration = DAY.saturating_mul(3650);
 
 /// The components of a cluster, for which the certificate is issued, without the etcds of its cells.
 pub fn peers(cluster: &str, namespace: &str, environment: &Environment) -> Peers {
     // etcd looks up the names in this order until one has the address of the other member.
     let mut dns_names = names_of(&names::Etcd::of(cluster, None), ETCD_MEMBERS, namespace, environment);
     dns_names.push(names::internal_server(cluster, namespace));
-    Peers { name: "multigres", file: "tls", dns_names, timing: TIMING }
+    let timing =
+        Timing { authority: AUTHORITY_LIFETIME, leaf: environment.internal_lifetime, settle: SETTLE };
+    Peers { name: "multigres", file: "tls", dns_names, timing }
 }
 
 /// Like [`peers`], with the etcds of the cells. They are sorted, because another list of names replaces all pods.

@@ -39,7 +39,7 @@ pub async fn ensure(cluster: &MultigresCluster, cx: &Context) -> Result<(), Trou
     let oldest = certificate_in_use::oldest_instance(cx, namespace, &of_cluster);
     let note = |secrets: &PeerSecrets| {
         if let Some(stored) = peers.expiry(&secrets.shared) {
-            let expiry = certificate_in_use::expiry(stored, oldest, cx.environment.certificates.leaf);
+            let expiry = certificate_in_use::expiry(stored, oldest, cx.environment.internal_lifetime);
             cx.clusters.certificate_expiry.insert(&owner.uid, expiry);
         }
     };

@@ -79,7 +79,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
 /// True if an instance would otherwise keep its certificate until it expires.
 fn must_renew(shard: &MultiShard, cx: &Context) -> bool {
     let labels = || Labels::of_shard(&shard.spec.names()).selector();
-    let (now, lifetime) = (cx.clock.now().0.into(), cx.environment.certificates.leaf);
+    let (now, lifetime) = (cx.clock.now().0.into(), cx.environment.internal_lifetime);
     shard.spec.pods.internal_tls_secret_ref.is_some()
         && certificate_in_use::oldest_instance(cx, shard.namespace_str(), &labels())
             .is_some_and(|created| certificate_in_use::is_urgent(created, now, lifetime))
