@@ -55,7 +55,9 @@ impl Bench {
         let mut images = options.images.clone();
         images.extend([Image::operator(operator.clone()), Image::versitygw()]);
         // `tests/conduct/` reads these files.
-        let evidence = Evidence::of(Path::new(concat!(env!("CARGO_TARGET_TMPDIR"), "/evidence")), "e2e")?;
+        // A bench removes the earlier logs of its name.
+        let name = if options.workers.is_empty() { "e2e" } else { "workers" };
+        let evidence = Evidence::of(Path::new(concat!(env!("CARGO_TARGET_TMPDIR"), "/evidence")), name)?;
         let audit_log = Some(evidence.log("audit"));
         let crds = serde_saphyr::from_multiple::<Value>(&output(&operator, &["crds"])?)?;
         let crds = crds.into_iter().map(serde_json::from_value).collect::<Result<_, _>>()?;
