@@ -5,6 +5,7 @@ mod crds;
 mod ctl;
 mod documents;
 mod render;
+mod schema;
 mod uninstall;
 mod validate;
 
@@ -31,6 +32,8 @@ enum Command {
     Run(Box<operator::RunArgs>),
     /// Print the CustomResourceDefinitions
     Crds(crds::Args),
+    /// Print the JSON Schema of a kind, with which editors complete and check manifests
+    Schema(schema::Args),
     /// Print the manifests of an installation, without the CustomResourceDefinitions
     Manifests(install::ManifestsArgs),
     /// Check manifests against the rules of admission, offline
@@ -79,6 +82,7 @@ impl Cli {
         match self.command {
             Command::Run(args) => operator::run(*args).await.map(|()| ExitCode::SUCCESS),
             Command::Crds(args) => crds::run(&args),
+            Command::Schema(args) => schema::run(&args),
             Command::Manifests(args) => {
                 args.run(&mut std::io::stdout().lock())?;
                 Ok(ExitCode::SUCCESS)

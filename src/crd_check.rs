@@ -12,6 +12,7 @@ use futures::future::join_all;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::Api;
 use kube::{Client, ResourceExt};
+use multigres_crds::kind::Kind;
 use multigres_crds::schema::crds;
 use multigres_crds::v1alpha1::VERSION;
 use serde_json::{Value, json};
@@ -81,6 +82,12 @@ async fn check(client: &Client) -> CrdTrouble {
                 ));
             }
             Ok(Some(found)) => {
+                if is_of_go_operator(&found) {
+                    return CrdTrouble::Objection(format!(
+                        "CustomResourceDefinition \"{name}\" is that of the Go operator of the Multigres project; replacing it \
+                         would drop the fields of its clusters. Use another Kubernetes cluster; see docs/go-operator.md"
+                    ));
+                }
                 if let Some(why) = objection(&found, compiled) {
                     return CrdTrouble::Objection(format!(
                         "CustomResourceDefinition \"{name}\" is of another version or of another operator: {why}; apply those \
@@ -91,6 +98,17 @@ async fn check(client: &Client) -> CrdTrouble {
         }
     }
     CrdTrouble::None
+}
+
+/// True for the definition of clusters whose cells are a list.
+fn is_of_go_operator(found: &CustomResourceDefinition) -> bool {
+    let cells = "/openAPIV3Schema/properties/spec/properties/cells/type";
+    found.spec.names.kind == Kind::Cluster.as_str()
+        && found
+            .spec
+            .versions
+            .iter()
+            .any(|version| json!(version.schema).pointer(cells) == Some(&json!("array")))
 }
 
 /// Explains why a definition is incompatible with the one of this operator.

@@ -7,16 +7,18 @@ mod parts;
 mod release;
 mod roots;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use multigres_crds::kind::ChildKind;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{self, Children};
 use multigres_crds::revision::{FIRST, Feature};
 use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, Retention, RetentionPolicy, StringMap};
-use multigres_webhooks::knowledge::impact::Impact;
-use multigres_webhooks::knowledge::lookup::Lookup;
+use multigres_crds::with_child_type;
+use multigres_webhooks::knowledge::impact::{self, Impact, Severity, readable};
+use multigres_webhooks::knowledge::lookup::{Lookup, Offline};
 use multigres_webhooks::report::shorten;
 use multigres_webhooks::rules::child_protection::edits::{FieldStep, changed_fields};
 
@@ -25,10 +27,8 @@ use self::parts::{Built, Part, Parts, ShardName, managed_by, parts};
 use crate::apply::are_equivalent;
 use crate::build::{Environment, METRICS_PORT, Manifest, READS, RESTARTED_AT};
 
-/// Number of consequences that are listed. Further ones are only counted.
-const READABLE: usize = 8;
 /// Maximum length of a parameter's value.
-const MAX_VALUE: usize = 16;
+const MAX_VALUE: usize = 64;
 
 /// Arguments of containers, each with the setting from which it comes.
 const SETTINGS: [(&str, &str); 6] = [
@@ -54,6 +54,7 @@ enum Disruption {
     VolumesDeleted,
     Removed,
     Stopped,
+    InstancesRemoved,
     ClientsRestricted,
     InstancesRestarted,
     Restarted,
@@ -61,6 +62,20 @@ enum Disruption {
     Released,
     Grown,
     ScaledUp,
+}
+
+impl Disruption {
+    fn severity(self) -> Severity {
+        match self {
+            Self::VolumesDeleted | Self::Removed | Self::Stopped | Self::InstancesRemoved => {
+                Severity::Destructive
+            }
+            Self::ClientsRestricted | Self::InstancesRestarted | Self::Restarted | Self::ScaledDown => {
+                Severity::Disruptive
+            }
+            Self::Released | Self::Grown | Self::ScaledUp => Severity::Harmless,
+        }
+    }
 }
 
 /// A consequence as one line of text.
@@ -73,20 +88,39 @@ impl Impact for ImpactCalculator {
         new: &MultigresCluster,
         lookup: &dyn Lookup,
     ) -> Vec<String> {
-        let mut lines = readable(self.all(old, new, lookup));
+        let mut lines = readable(self.all(Changes::between(old, new, lookup), old, new));
         if new.spec.paused == Some(true) && !lines.is_empty() {
             lines.insert(0, "paused: no change takes effect until the cluster is unpaused".to_owned());
         }
         lines
     }
+
+    fn plan(&self, old: &MultigresCluster, new: &MultigresCluster) -> Vec<impact::Consequence> {
+        self.all(Changes::between(old, new, &Offline), old, new)
+    }
 }
 
 impl ImpactCalculator {
-    /// All consequences, in any order.
-    fn all(&self, old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Vec<Consequence> {
-        let Changes { before, after, served } = Changes::between(old, new, lookup);
+    /// The consequences if some children of a cluster become others, the most disruptive first.
+    pub fn between(
+        &self,
+        before: Children,
+        after: Children,
+        cluster: &MultigresCluster,
+    ) -> Vec<impact::Consequence> {
+        self.all(Changes::of_children(before, after), cluster, cluster)
+    }
+
+    /// All consequences, the most disruptive first.
+    fn all(
+        &self,
+        changes: Changes,
+        old: &MultigresCluster,
+        new: &MultigresCluster,
+    ) -> Vec<impact::Consequence> {
+        let Changes { before, after, served } = changes;
         let reasons = Reasons {
-            revision: revision(old, new),
+            revision: revision(&before, new),
             parameters: parameters(&before, &after),
             pairs: pairs(&after),
         };
@@ -106,7 +140,10 @@ impl ImpactCalculator {
             consequences.extend(scaling(part, before, after, retention(new)));
             consequences.extend(growth(part, before, after));
         }
-        consequences
+        consequences.sort();
+        consequences.dedup();
+        let typed = |(kind, text): Consequence| impact::Consequence { severity: kind.severity(), text };
+        consequences.into_iter().map(typed).collect()
     }
 }
 
@@ -115,9 +152,11 @@ fn retention(cluster: &MultigresCluster) -> RetentionPolicy {
 }
 
 /// Describes the change of `workloadRevision`, if there is one.
-fn revision(old: &MultigresCluster, new: &MultigresCluster) -> Option<String> {
-    let revision = |cluster: &MultigresCluster| cluster.spec.workload_revision.unwrap_or(FIRST);
-    let (old, new) = (revision(old), revision(new));
+fn revision(before: &Children, new: &MultigresCluster) -> Option<String> {
+    let mut settings = ChildKind::ALL.into_iter().filter_map(
+        |kind| with_child_type!(kind, K => before.all::<K>().next().map(|child| &child.spec.pods)),
+    );
+    let (old, new) = (settings.next()?.revision(), new.spec.workload_revision.unwrap_or(FIRST));
     (old != new).then(|| format!("workloadRevision {old} → {new}"))
 }
 
@@ -167,18 +206,6 @@ fn parameter_change(old: &StringMap, new: &StringMap) -> Option<String> {
         more => format!(" and {more} more"),
     };
     Some(format!("{first} {} → {}{more}", value(old), value(new)))
-}
-
-/// Limits the list to the most disruptive consequences, and counts the others.
-fn readable(mut consequences: Vec<Consequence>) -> Vec<String> {
-    consequences.sort();
-    consequences.dedup();
-    let more = consequences.len().saturating_sub(READABLE);
-    let mut lines: Vec<String> = consequences.into_iter().take(READABLE).map(|(_, line)| line).collect();
-    if more > 0 {
-        lines.push(format!("and {more} more"));
-    }
-    lines
 }
 
 /// The parts that exist both before and after.
@@ -361,9 +388,10 @@ fn scaling(part: &Part, before: &Built, after: &Built, retention: RetentionPolic
             Some((Disruption::VolumesDeleted, format!("{line}; the volumes of removed members are deleted")))
         }
         std::cmp::Ordering::Less if before.volumes() > 0 => Some((
-            disruption(before.volumes(), retention.scaled(), Disruption::ScaledDown),
+            disruption(before.volumes(), retention.scaled(), Disruption::InstancesRemoved),
             format!("{line}; volumes are {}", retention_phrase(retention.scaled())),
         )),
+        std::cmp::Ordering::Less if new == 0 => Some((Disruption::Stopped, line)),
         std::cmp::Ordering::Less => Some((Disruption::ScaledDown, line)),
         std::cmp::Ordering::Greater => Some((Disruption::ScaledUp, line)),
         std::cmp::Ordering::Equal => None,

@@ -11,6 +11,8 @@ mod news;
 mod survey;
 
 pub use cluster::{ClusterView, cluster_status};
-pub use conditions::{Circumstances, ConditionState, Requirement, Trouble, child_conditions, conditions};
+pub use conditions::{
+    Circumstances, ConditionState, Requirement, Trouble, awaiting_window, child_conditions, conditions,
+};
 pub use news::{is_news, is_starting};
 pub use survey::Survey;

@@ -38,6 +38,10 @@ pub const SCHEDULE: &str = "multigres.com/schedule";
 pub const INTERNAL_TLS: &str = "multigres.com/internal-tls";
 /// Label of a child: `"true"` while the cluster manages the child.
 pub const MANAGED: &str = "multigres.com/managed";
+/// Annotation of a cluster: the id of the plan that an update is approved for.
+pub const APPROVE: &str = "multigres.com/approve";
+/// Annotation: the ids of the warnings that admission leaves out, separated by commas.
+pub const ACKNOWLEDGE: &str = "multigres.com/acknowledge";
 /// Label: the application that the object belongs to.
 pub const APP_NAME: &str = "app.kubernetes.io/name";
 /// Label: the same as [`COMPONENT`], for other tools.

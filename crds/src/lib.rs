@@ -2,7 +2,7 @@
 //!
 //! This crate has everything that admission, the controllers and the command line share: the types, their schema and
 //! their kinds ([`v1alpha1`], [`schema`], [`kind`]), names and labels of objects ([`names`], [`labels`]), default
-//! values ([`defaults`]), revisions of the pod templates ([`revision`]), schedules ([`schedule`]), and the resolution of
+//! values ([`defaults`]), revisions of the pod templates ([`revision`]), times ([`schedule`], [`window`]), and the resolution of
 //! a cluster into its children ([`resolve`]).
 //! It is pure and does no I/O.
 
@@ -11,6 +11,7 @@ pub mod defaults;
 pub mod kind;
 pub mod labels;
 pub mod names;
+pub mod parameter;
 pub mod quantity;
 pub mod range;
 pub mod resolve;
@@ -18,6 +19,7 @@ pub mod revision;
 pub mod schedule;
 pub mod schema;
 pub mod v1alpha1;
+pub mod window;
 
 mod deprecated;
 mod fast;

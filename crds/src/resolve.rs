@@ -32,7 +32,8 @@ pub use gateway::{claims_an_address, gateway, gateways_have_budget, reads_port};
 pub use images::{image_name, image_tag, pgctld_image, pooler_image, postgres_image};
 pub use objects::{ObjectOrigin, each_child, each_object};
 pub use parameters::{
-    LIMITS, Limit, MAX_CONNECTIONS, MAX_LOCKS, MAX_WAL_SENDERS, listed_name, log_sizes, parameters, sizing,
+    LIMITS, Limit, MAX_CONNECTIONS, MAX_LOCKS, MAX_WAL_SENDERS, OTHER_CONNECTIONS, listed_name, log_sizes,
+    parameters, sizing,
 };
 pub use placement::{placement, pool_placement};
 pub use pools::{

@@ -86,6 +86,8 @@ pub enum Feature {
     NoMesh,
     /// The PostgreSQL exporter requests CPU and memory by default.
     ExporterRequests,
+    /// An image that should have pgctld, but is not named after it, is checked before an instance starts.
+    PgctldCheck,
 }
 
 impl Feature {
@@ -118,7 +120,8 @@ impl Feature {
             | Self::WideSpread
             | Self::SharedNode
             | Self::NoMesh
-            | Self::ExporterRequests => REVISION_6,
+            | Self::ExporterRequests
+            | Self::PgctldCheck => REVISION_6,
         }
     }
 

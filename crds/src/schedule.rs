@@ -4,6 +4,8 @@
 //! happens right after the gap. If they go back, it happens only once. Runs of every hour or minute follow the real
 //! time.
 
+mod kubernetes;
+
 use chrono::DateTime;
 use chrono_tz::Tz;
 use croner::Cron;
@@ -83,28 +85,59 @@ impl TryFrom<&BackupDrill> for Schedule {
     }
 }
 
-/// Parses a cron expression.
+/// Parses a cron expression. It may also have the forms that a CronJob of Kubernetes accepts, except intervals.
 pub fn expression(cron: &str) -> Result<Cron, Illegal> {
     let parser = CronParser::builder()
         .seconds(Seconds::Disallowed)
         .year(Year::Disallowed)
         .fixed_time_rule(FixedTimeRule::NoWildcard)
         .build();
-    parser.parse(cron).map_err(|_| {
+    parser.parse(if cron == "@midnight" { "@daily" } else { cron }).or_else(|_| {
         let fields: Vec<&str> = cron.split_whitespace().collect();
-        let is_illegal = |index: &usize| {
+        match fields[..] {
+            ["@every", ..] => return Err(Illegal::Field("interval", "five fields, as in \"0 */6 * * *\"")),
+            [first, ..] if first.contains("TZ=") => return Err(Illegal::Field("prefix", "timeZone instead")),
+            [_, _, _, _, _] => {}
+            _ => return Err(Illegal::Fields),
+        }
+        let legal = |(index, field): (usize, &&str)| {
             let mut alone = ["*"; 5];
-            alone[*index] = fields[*index];
-            parser.parse(&alone.join(" ")).is_err()
+            alone[index] = field;
+            let own = parser.parse(&alone.join(" ")).ok().map(|_| (*field).to_owned());
+            own.or_else(|| kubernetes::as_list(field, index))
+                .ok_or(Illegal::Field(FIELDS[index].0, FIELDS[index].1))
         };
-        let illegal = (0..FIELDS.len()).filter(|_| fields.len() == FIELDS.len()).find(is_illegal);
-        illegal.map_or(Illegal::Fields, |index| Illegal::Field(FIELDS[index].0, FIELDS[index].1))
+        let fields = fields.iter().enumerate().map(legal).collect::<Result<Vec<_>, _>>()?;
+        parser.parse(&fields.join(" ")).map_err(|_| Illegal::Fields)
     })
+}
+
+/// The expression with the days of a CronJob, if it means other days there. For Kubernetes, `*/1` restricts no day,
+/// and `SUN-SUN` is one day.
+pub fn as_in_kubernetes(cron: &str) -> Option<String> {
+    let [minute, hour, day, month, weekday] = cron.split_whitespace().collect::<Vec<_>>()[..] else {
+        return None;
+    };
+    if ![day, weekday].iter().any(|field| field.contains(['/', ',', '-'])) {
+        return None;
+    }
+    let (ours, theirs) = ([day, weekday], [kubernetes::as_list(day, 2)?, kubernetes::as_list(weekday, 4)?]);
+    let days = |[day, weekday]: [&str; 2]| {
+        let schedule = [Schedule::parse(&format!("0 0 {day} * {weekday}"), None).ok()?];
+        Some(runs(&schedule, Timestamp::UNIX_EPOCH).take(31).collect::<Vec<_>>())
+    };
+    let [day, weekday] = &theirs;
+    (days(ours)? != days([day, weekday])?).then(|| format!("{minute} {hour} {day} {month} {weekday}"))
 }
 
 /// Parses the name of a time zone, which defaults to UTC.
 pub fn zone(name: Option<&str>) -> Result<Tz, Illegal> {
     name.map_or(Ok(Tz::UTC), |name| name.parse().map_err(|_| Illegal::TimeZone))
+}
+
+/// True for the name of a time zone as PostgreSQL reads it.
+pub fn is_zone_in_any_case(name: &str) -> bool {
+    chrono_tz::TZ_VARIANTS.iter().any(|zone| zone.name().eq_ignore_ascii_case(name))
 }
 
 /// The two closest runs, and their schedules.
@@ -176,6 +209,9 @@ mod tests {
         runs("0 0 31 * *", None, "2026-01-31T00:00:00Z", &["2026-03-31T00:00:00Z"]);
         runs("0 0 L * *", None, "2026-01-31T00:00:00Z", &["2026-02-28T00:00:00Z"]);
         runs("@daily", None, "2026-01-31T00:00:00Z", &["2026-02-01T00:00:00Z"]);
+        runs("@midnight", None, "2026-01-31T00:00:00Z", &["2026-02-01T00:00:00Z"]);
+        runs("0 1/12 ? * *", None, "2026-01-31T00:00:00Z", &["2026-01-31T01:00:00Z", "2026-01-31T13:00:00Z"]);
+        runs("0 0 * * fri/2", None, "2026-03-06T00:00:00Z", &["2026-03-13T00:00:00Z"]);
         // As in other cron implementations: if both days are restricted, one match is enough.
         runs("0 0 13 * FRI", None, "2026-03-07T00:00:00Z", &["2026-03-13T00:00:00Z", "2026-03-20T00:00:00Z"]);
     }
@@ -213,6 +249,8 @@ mod tests {
             ("0 2 * *", None, Illegal::Fields),
             ("0 0 2 * * *", None, Illegal::Fields),
             ("@fortnightly", None, Illegal::Fields),
+            ("@every 6h", None, Illegal::Field("interval", "five fields, as in \"0 */6 * * *\"")),
+            ("CRON_TZ=UTC 0 2 * * *", None, Illegal::Field("prefix", "timeZone instead")),
             ("60 2 * * *", None, field(0)),
             ("0 24 * * *", None, field(1)),
             ("0 2 0 * *", None, field(2)),

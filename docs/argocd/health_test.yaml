@@ -4,6 +4,10 @@ tests:
     message: The operator has not looked at this version yet.
   inputPath: testdata/cluster-just-created.yaml
 - healthStatus:
+    status: Healthy
+    message: "Ready: The cluster is ready. A change waits for the window of Sun 2026-01-04 02:00 UTC: app/0-inf: 3 pods restart one at a time, primary last. To start it now, use kubectl multigres proceed."
+  inputPath: testdata/cluster-awaiting-window.yaml
+- healthStatus:
     status: Progressing
     message: "Creating: MultiShard small-app-default-0-inf does not exist yet."
   inputPath: testdata/cluster-creating.yaml

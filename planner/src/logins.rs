@@ -8,4 +8,4 @@ mod scram;
 
 pub use plan::{FoundRole, MONITOR, Membership, ROLES, RolePlan, WantedRole, plan, set_password};
 pub use protection::{SEARCH_PATH, protection, settings_of_superuser};
-pub use scram::{is_verifier_of, secret_digest};
+pub use scram::{is_hash, is_verifier_of, secret_digest};

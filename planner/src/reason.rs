@@ -58,6 +58,8 @@ pub enum Reason {
     AwaitingArchive,
     /// A backup waits until pods of the shard have been replaced or removed, for half an hour at most.
     AwaitingRollout,
+    /// A change or the renewal of a certificate waits for one of `spec.changes.windows`. The message says when it begins.
+    AwaitingWindow,
     /// Volumes are being grown. A claim that is not bound grows once it is.
     AwaitingVolumeGrowth,
     /// An object of the same name is being deleted.
@@ -116,6 +118,14 @@ pub enum Reason {
     /// The certificate of a gateway expires soon. Renew it in the Secret that the message names. The operator then
     /// replaces the gateways.
     CertificateExpiring,
+    /// A pooler is of another version of Multigres than v0.1, so its role is unknown. Return to an image of v0.1.
+    VersionMismatch,
+    /// The image of PostgreSQL sorts text by another version of the collation than the database was created with, so
+    /// indexes of text may miss rows. Rebuild them as the message says.
+    CollationChanged,
+    /// A Secret has a SCRAM verifier or an MD5 hash in place of a password. The operator hashes it again, so clients would
+    /// have to send the hash. Write the password itself into the Secret.
+    PasswordIsHash,
     /// The topology server does not answer.
     TopologyUnreachable,
     /// The topology server, a pooler or an orchestrator refuses a request. The message contains its answer. Check

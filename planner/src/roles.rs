@@ -59,6 +59,8 @@ pub struct PoolerState {
     pub hidden_fault: Option<HiddenFault>,
     /// True if it accepts calls, but waits for a lock of its own in each.
     pub is_locked_up: bool,
+    /// True if it answers only to the names of a later version of Multigres.
+    pub is_of_other_version: bool,
     /// True if it has data, but PostgreSQL does not run.
     pub stopped: bool,
     /// True if it has been part of the consensus with its current data: it has promised to ignore older terms,

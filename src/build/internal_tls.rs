@@ -15,7 +15,7 @@ use multigres_certs::{PeerSecrets, Peers, SETTLE, SecretData, Timing};
 use multigres_crds::defaults::ETCD_CLIENT_PORT;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::resolve::cell_etcds;
-use multigres_crds::v1alpha1::{MultigresCluster, PodSettings, ReadSecret};
+use multigres_crds::v1alpha1::{MultigresCluster, PodSettings, ReadSecret, TopoServer};
 use multigres_crds::{labels, names};
 
 use super::container::env;
@@ -46,11 +46,13 @@ pub fn peers(cluster: &str, namespace: &str, environment: &Environment) -> Peers
 }
 
 /// Like [`peers`], with the etcds of the cells. They are sorted, because another list of names replaces all pods.
-pub fn all_peers(cluster: &MultigresCluster, environment: &Environment) -> Peers {
+/// `held` has those that keep their former spec until a window opens.
+pub fn all_peers(cluster: &MultigresCluster, held: &[TopoServer], environment: &Environment) -> Peers {
     let (name, namespace) = (cluster.name_any(), cluster.namespace_str());
     let mut peers = peers(&name, namespace, environment);
-    let cells: BTreeMap<&str, i32> =
+    let mut cells: BTreeMap<&str, i32> =
         cell_etcds(&cluster.spec).map(|etcd| (etcd.cell.name.as_str(), etcd.replicas)).collect();
+    cells.extend(held.iter().filter_map(|etcd| Some((etcd.spec.cell.as_deref()?, etcd.spec.replicas))));
     for (cell, members) in cells {
         peers.dns_names.extend(names_of(
             &names::Etcd::of(&name, Some(cell)),

@@ -5,7 +5,9 @@
 //! shard contains its message.
 
 use k8s_openapi::api::core::v1::{Container, ExecAction, Probe, Volume};
-use multigres_crds::v1alpha1::ShardPool;
+use multigres_crds::resolve::image_name;
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::{PodSettings, ShardPool};
 
 use super::container::container;
 use super::{pgbackrest, volume};
@@ -25,6 +27,7 @@ const VOLUME: &str = "multigres";
 const VOLUME_PATH: &str = "/multigres";
 const INSTALL: &str = include_str!("own_image/install.sh");
 const CHECK: &str = include_str!("own_image/check.sh");
+const HAS_PROGRAMS: &str = include_str!("own_image/has_programs.sh");
 
 /// The init containers that prepare the PostgreSQL image of a pool. Empty if that image has pgctld.
 pub fn init_containers(pool: &ShardPool) -> Vec<Container> {
@@ -38,6 +41,16 @@ pub fn init_containers(pool: &ShardPool) -> Vec<Container> {
         ..container(name, image, &pool.postgres.resources)
     };
     vec![run(install, pgctld, INSTALL), on_path(run(check, &pool.postgres.image, CHECK))]
+}
+
+/// The init container that checks an image that is only assumed to have pgctld, at this path.
+pub fn assumption_check(pods: &PodSettings, pool: &ShardPool, pgctld: &str) -> Option<Container> {
+    let image = &pool.postgres.image;
+    let is_assumed = pool.pgctld_image.is_none() && image_name(image) != "pgctld";
+    (is_assumed && pods.has(Feature::PgctldCheck)).then(|| Container {
+        command: Some(["sh", "-c", HAS_PROGRAMS, "sh", pgctld].map(str::to_owned).into()),
+        ..container(INIT_CONTAINERS[1], image, &pool.postgres.resources)
+    })
 }
 
 /// The volume with the programs, if the pool needs one.
@@ -106,6 +119,18 @@ mod tests {
 
     fn last_words(directory: &Path) -> String {
         fs::read_to_string(directory.join("words")).unwrap_or_default().trim().to_owned()
+    }
+
+    #[test]
+    fn an_image_that_is_assumed_to_have_the_programs_says_which_it_lacks() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, script) = (directory.path().to_str().unwrap(), format!("set -- pgctld\n{HAS_PROGRAMS}"));
+        for missing in ["pgctld", "pgbackrest"] {
+            assert_eq!(run(&script, directory.path(), path).status.code(), Some(75));
+            assert!(last_words(directory.path()).starts_with(&format!("it lacks {missing},")));
+            program(&directory.path().join(missing), "");
+        }
+        assert!(run(&script, directory.path(), path).status.success());
     }
 
     #[test]

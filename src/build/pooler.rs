@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::{Container, EnvVar, PodTemplateSpec, Probe, Volume, VolumeMount};
 use multigres_crds::labels::Labels;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::resolve::MAX_CONNECTIONS;
+use multigres_crds::resolve::{MAX_CONNECTIONS, OTHER_CONNECTIONS};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
     MultiShardSpec, ResolvedContainer, S3Backup, SecretKeyReference, ShardPool, StringMap,
@@ -55,6 +55,8 @@ pub const POOLER_DIR: &str = "/data";
 pub const PGDATA: &str = "/data/pg_data";
 /// Directory of the socket through which the containers of a pod reach PostgreSQL.
 pub const SOCKET_DIR: &str = "/data/pg_sockets";
+/// Path of pgctld in an image that has it.
+const PGCTLD: &str = "/usr/local/bin/pgctld";
 const PGCTLD_SOCKET: &str = "/data/pgctld.sock";
 /// Name of the backup volume.
 pub const BACKUPS: &str = "backups";
@@ -68,8 +70,6 @@ const MONITOR_PASSWORD: &str = "monitor-password";
 const SHARED_MEMORY: &str = "shared-memory";
 /// Limit of shared memory if PostgreSQL has no memory limit.
 const SHARED_MEMORY_LIMIT: &str = "1Gi";
-/// Number of connections to PostgreSQL that its pooler leaves for others.
-const OTHER_CONNECTIONS: i32 = 10;
 
 /// The pods of one pool.
 pub struct Pooler<'a> {
@@ -111,6 +111,7 @@ impl<'a> Pooler<'a> {
         let exporter = self.shard.postgres_exporter.as_ref().map(|exporter| self.exporter(exporter));
         let init_containers = own_image::init_containers(pool)
             .into_iter()
+            .chain(own_image::assumption_check(settings, pool, PGCTLD))
             .chain(bucket_check::init_container(self.shard, pool))
             .chain(first_copy::init_container(self.shard, pool));
         Pod {
@@ -170,7 +171,7 @@ impl<'a> Pooler<'a> {
             ports.push(port("pgbackrest", PGBACKREST));
         }
         let is_copied = self.pool.pgctld_image.is_some();
-        let program = if is_copied { own_image::PGCTLD } else { "/usr/local/bin/pgctld" };
+        let program = if is_copied { own_image::PGCTLD } else { PGCTLD };
         let mut container = Container {
             restart_policy: Some("Always".to_owned()),
             command: Some(vec![program.to_owned()]),

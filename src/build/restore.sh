@@ -28,7 +28,8 @@ export PGBACKREST_COMPRESS_TYPE=zst PGBACKREST_START_FAST=y PGBACKREST_EXPIRE_AU
 # them.
 export PGOPTIONS="-c search_path=pg_catalog,pg_temp -c role=none -c standard_conforming_strings=on -c client_encoding=UTF8 \
 -c default_transaction_read_only=off -c local_preload_libraries= -c statement_timeout=0 -c idle_session_timeout=0 \
--c idle_in_transaction_session_timeout=0 -c password_encryption=scram-sha-256"
+-c idle_in_transaction_session_timeout=0 -c password_encryption=scram-sha-256 -c lock_timeout=0 -c temp_file_limit=-1 \
+-c default_tablespace= -c exit_on_error=off -c session_preload_libraries="
 # An earlier container may have left these locks, and other processes may have its process ids now.
 rm -f "$PGDATA/postmaster.pid"
 mkdir -p "$STATE" "$SOCKETS" /data/pgbackrest

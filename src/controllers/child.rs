@@ -13,6 +13,7 @@ pub mod termination;
 pub mod topology;
 pub mod volumes;
 pub mod wanted;
+pub mod window;
 
 mod reconcile;
 

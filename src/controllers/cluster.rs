@@ -7,6 +7,7 @@ mod kept_parts;
 mod lead;
 mod shared_gateways;
 mod stalled;
+mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,7 +28,7 @@ use super::child::objects::apply;
 use super::child::{finalizer, topology};
 use super::context::{Context, Error};
 use super::runtime::controller::Controlled;
-use super::runtime::intervals::{POLL_INTERVAL, cache_poll};
+use super::runtime::intervals::{POLL_INTERVAL, RESYNC_INTERVAL, cache_poll};
 use super::runtime::reported::Reported;
 use super::runtime::stores::{StoredKind, Stores, find};
 use crate::build::{self, Manifest, POD_MONITOR};
@@ -73,7 +74,7 @@ impl Memory {
 
 impl Controlled for MultigresCluster {
     async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
-        reconcile(self, cx).await
+        Box::pin(reconcile(self, cx)).await
     }
 
     fn follow(clusters: Arc<ClusterIndex>) -> impl FnMut(&Event<Self>) + Send + 'static {
@@ -93,6 +94,7 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
         if paused(&cluster) { None } else { bring_up::limit_to_one_cell(&cluster, &cx, &mut children).await };
     lead::keep(&cx, &mut children.shards);
     let kept = kept_parts::keep(&cluster, &cx.stores, &mut children);
+    let changes = window::hold(&cluster, &cx, &mut children);
     let mut manifests = build::manifests(&children);
     manifests.extend(build::pod_monitor(&cluster));
     let mut troubles = conflicts(&cluster, &cx.cluster_index);
@@ -100,7 +102,9 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     if paused(&cluster) {
         troubles.extend(pause_children(&cx, &uid).await);
     } else if troubles.is_empty() {
-        troubles.extend(internal_tls::ensure(&cluster, &cx).await.err());
+        let waits = changes.as_ref().is_some_and(|changes| !changes.waiting.is_empty());
+        let held = if waits { &children.cell_topo_servers[..] } else { &[] };
+        troubles.extend(internal_tls::ensure(&cluster, held, &cx).await.err());
         if troubles.is_empty() || internal_tls::may_start(&cluster, &cx) {
             // Before all PodMonitors are known, an existing one would seem to be missing. Afterwards, the cluster
             // is reconciled again.
@@ -119,13 +123,17 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     let shards = if manages_shards { &children.shards } else { &view.children.shards };
     let sharing = shared_gateways::reconcile(&cluster, &cx, shards).await;
     view.troubles.extend(sharing.trouble);
+    let window_opens =
+        window::opens_in(changes.as_ref(), cx.clock.now().0).map(|left| left.min(RESYNC_INTERVAL));
+    view.changes = changes;
     let status_delay = write_status(&cluster, &cx, &view).await?;
     // Changes of an external etcd trigger no reconciliation, so it is polled.
     let external_poll = (!view.topology_managed).then_some(POLL_INTERVAL);
-    let next_poll = [external_poll, bring_up_ends, sharing.next_poll, status_delay, cache_poll(&uncached)]
-        .into_iter()
-        .flatten()
-        .min();
+    let next_poll =
+        [external_poll, bring_up_ends, sharing.next_poll, window_opens, status_delay, cache_poll(&uncached)]
+            .into_iter()
+            .flatten()
+            .min();
     Ok(Some(cx.next_reconciliation(Kind::Cluster, &uid, &troubles, next_poll)))
 }
 
@@ -303,6 +311,7 @@ async fn view(
         missing: missing.map(|key| ChildReference { kind: key.kind.into(), name: key.name.into() }).collect(),
         troubles: troubles.iter().cloned().chain(out_of_space).collect(),
         paused: paused(cluster),
+        changes: None,
     }
 }
 

@@ -10,6 +10,7 @@ mod failover;
 mod job_message;
 mod logins;
 mod memory;
+mod notices;
 mod objects;
 mod observe;
 mod readiness;

@@ -120,21 +120,17 @@ impl Child for MultiCell {
         } else {
             (None, None)
         };
-        let (certificate, expiring) = startup_secrets::certificate(self, cx).await;
+        let mut report = Report { troubles: out_of_space.into_iter().collect(), ..Report::default() };
+        let certificate = startup_secrets::certificate(self, cx, &mut report).await;
         let before = self.status.as_ref().and_then(|status| status.certificate.as_ref());
         // Writing the status triggers no reconciliation, but the next one replaces gateways according to it.
         let is_new = is_pending || certificate.as_ref() != before;
-        let report = Report {
-            troubles: out_of_space.into_iter().collect(),
-            conditions: expiring.into_iter().collect(),
-            next_poll: if is_new {
-                Some(FAST_POLL_INTERVAL)
-            } else if has_own_topology {
-                Some(POLL_INTERVAL)
-            } else {
-                self.spec.multi_gateway.tls.as_ref().map(|_| startup_secrets::CHECK_INTERVAL)
-            },
-            ..Report::default()
+        report.next_poll = if is_new {
+            Some(FAST_POLL_INTERVAL)
+        } else if has_own_topology {
+            Some(POLL_INTERVAL)
+        } else {
+            self.spec.multi_gateway.tls.as_ref().map(|_| startup_secrets::CHECK_INTERVAL)
         };
         (CellFindings { topology, certificate, topology_lost_at }, report)
     }

@@ -20,19 +20,25 @@ pub struct Changes {
 impl Changes {
     /// The changes of an update.
     pub fn between(old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Self {
-        let mut changes = match existing(old, new, lookup) {
-            Some(before) => {
-                let own = before.shards.iter().filter(|shard| !shard.spec.unit && shard.spec.can_serve());
-                let served = own.map(|shard| shard.spec.database.clone()).collect();
-                Self { before, after: resolve::children(new), served }
-            }
-            None => Self::of_specs(old, new),
-        };
-        let Self { before, after, .. } = &mut changes;
+        match existing(old, new, lookup) {
+            Some(before) => Self::of_children(before, resolve::children(new)),
+            None => Self::of_specs(old, new).without_unchanged(),
+        }
+    }
+
+    /// The changes that turn some children into others.
+    pub fn of_children(before: Children, after: Children) -> Self {
+        let own = before.shards.iter().filter(|shard| !shard.spec.unit && shard.spec.can_serve());
+        let served = own.map(|shard| shard.spec.database.clone()).collect();
+        Self { before, after, served }.without_unchanged()
+    }
+
+    fn without_unchanged(mut self) -> Self {
+        let Self { before, after, .. } = &mut self;
         leave_out_unchanged(&mut before.shards, &mut after.shards);
         leave_out_unchanged(&mut before.cells, &mut after.cells);
         leave_out_unchanged(&mut before.unit_orchs, &mut after.unit_orchs);
-        changes
+        self
     }
 
     /// Shards are large, so those that have neither changed nor moved are dropped one by one.

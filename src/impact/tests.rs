@@ -1,7 +1,9 @@
+mod approval;
 mod roots;
 
 use generators::admissible;
-use multigres_webhooks::knowledge::lookup::{Known, Offline};
+use multigres_webhooks::knowledge::impact::READABLE;
+use multigres_webhooks::knowledge::lookup::Known;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -77,11 +79,11 @@ fn the_most_disruptive_consequence_comes_first() {
     assert_eq!(
         lines,
         [
-            "multiadmin: 1 pod restarts (image latest → v2)",
-            "multigateway us-east-1: 2 → 1 pods",
             "multiorch us-east-1: 1 → 0 pods",
             "multiorch us-west-2: 1 → 0 pods",
             "users_db/0-inf us-west-2-replica: 3 → 1 instances; volumes are kept (Retain)",
+            "multiadmin: 1 pod restarts (image latest → v2)",
+            "multigateway us-east-1: 2 → 1 pods",
             "users_db/0-inf us-east-1-replica: volumes grow 100Gi → 1Ti online, no restart",
             "multigateway us-west-2: 2 → 4 pods",
         ]
@@ -130,7 +132,7 @@ fn changed_parameters_restart_the_instances() {
         (
             json!(null),
             json!({"parameters": {"search_path": "a, b, c, d, e, f, g"}}),
-            "search_path default → a, b, c, d, e, …",
+            "search_path default → a, b, c, d, e, f, g",
         ),
     ] {
         let line = format!("users_db/0-inf: 6 pods restart one at a time, primary last ({change})");
@@ -306,7 +308,10 @@ fn unpausing_announces_all_changes_made_meanwhile() {
     };
     let removed = "database \"users_db\" removed: 6 pods deleted, 7 volumes deleted (Delete)";
     let lines = knowing(&children, paused(edited.clone()), edited.clone());
-    assert_eq!(lines[..2], [removed, "multiadmin: 1 pod restarts (image latest → v2)"], "{lines:#?}");
+    assert_eq!(
+        [&lines[0], lines.last().unwrap()],
+        [removed, "multiadmin: 1 pod restarts (image latest → v2)"]
+    );
     // Nothing was edited, or the cluster stays paused.
     assert!(knowing(&children, paused(before.clone()), before).is_empty());
     assert!(knowing(&children, paused(edited.clone()), paused(edited)).is_empty());
@@ -358,7 +363,7 @@ fn any_cluster() -> BoxedStrategy<Value> {
 }
 
 /// Two versions of a cluster. On average, two sections of its spec differ.
-fn any_change() -> impl Strategy<Value = (MultigresCluster, MultigresCluster)> {
+pub(crate) fn any_change() -> impl Strategy<Value = (MultigresCluster, MultigresCluster)> {
     (any_cluster(), any_cluster(), any::<[u32; 3]>()).prop_map(|(old, other, masks)| {
         let (mut new, chosen) = (old.clone(), masks.into_iter().fold(u32::MAX, |all, mask| all & mask));
         for (index, (section, value)) in other["spec"].as_object().unwrap().iter().enumerate() {
@@ -413,8 +418,8 @@ proptest! {
     #[test]
     fn the_announced_restarts_are_those_of_changed_templates((old, new) in any_change()) {
         let calculator = ImpactCalculator { environment: Environment::default() };
-        let lines = calculator.all(&old, &new, &Offline);
-        let announced: i32 = lines.iter().filter_map(|(_, line)| announced_pods(line)).sum();
+        let lines = calculator.plan(&old, &new);
+        let announced: i32 = lines.iter().filter_map(|line| announced_pods(&line.text)).sum();
         prop_assert_eq!(announced, replaced_pods(&old, &new), "{:#?}", lines);
     }
 }

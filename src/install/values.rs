@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use anyhow::ensure;
+use multigres_crds::quantity;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -66,6 +67,7 @@ section!(Values {
     tolerations: JsonObjects,
     affinity: Map<String, Value>,
     global: Map<String, Value>,
+    enabled: bool,
 });
 section!(ImageParts {
     registry: String,
@@ -172,7 +174,28 @@ impl Values {
             "the values are invalid; values.yaml of the chart describes them:\n{}",
             problems.join("\n")
         );
-        Ok(serde_json::from_value(values)?)
+        let values: Self = serde_json::from_value(values)?;
+        values.check()?;
+        Ok(values)
+    }
+
+    /// Refuses values with which no pod of the operator could run. `_helpers.tpl` has the same checks.
+    fn check(&self) -> anyhow::Result<()> {
+        ensure!(
+            self.webhook.port != self.ops.port,
+            "webhook.port and ops.port are the same; change one of them"
+        );
+        let amount =
+            |value: &Value| quantity::parse(&value.as_str().map_or_else(|| value.to_string(), str::to_owned));
+        let amounts = |of: &str| self.resources.get(of).and_then(Value::as_object);
+        for (name, request) in amounts("requests").into_iter().flatten() {
+            let limit = amounts("limits").and_then(|limits| amount(limits.get(name)?));
+            ensure!(
+                limit.is_none() || amount(request) <= limit,
+                "resources.requests.{name} is above resources.limits.{name}; raise the limit too"
+            );
+        }
+        Ok(())
     }
 }
 

@@ -37,6 +37,8 @@ pub struct ClusterView {
     pub troubles: Vec<Trouble>,
     /// True if the cluster is paused, so that the operator writes nothing.
     pub paused: bool,
+    /// The changes of a cluster with windows.
+    pub changes: Option<ChangesStatus>,
 }
 
 /// Reported state of one child of any kind.
@@ -101,6 +103,7 @@ pub fn cluster_status(view: &ClusterView) -> (MultigresClusterStatus, Vec<Condit
         orchestrator,
         rollout: rollout(&children),
         children: references(children),
+        changes: view.changes.clone(),
     };
     (status, conditions)
 }

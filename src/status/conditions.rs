@@ -1,7 +1,9 @@
 //! Computes conditions in the form that `kubectl wait`, kstatus and GitOps tools expect.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
-use multigres_crds::v1alpha1::{self, PROGRESSING, READY, STALLED, Truth};
+use k8s_openapi::jiff::Timestamp;
+use multigres_crds::v1alpha1::{self, CHANGES_WAITING, PROGRESSING, READY, STALLED, Truth};
+use multigres_crds::window;
 use multigres_planner::Reason;
 
 use super::survey::Survey;
@@ -104,6 +106,15 @@ pub fn paused() -> ConditionState {
         Reason::Paused,
         "The operator writes nothing until the cluster is unpaused.",
     )
+}
+
+/// The condition of an object whose disruption waits for the window that begins at this time.
+pub fn awaiting_window(what: &str, start: Timestamp) -> ConditionState {
+    let message = format!(
+        "A change waits for the window of {}: {what}. To start it now, use kubectl multigres proceed.",
+        window::display(start)
+    );
+    ConditionState::new(CHANGES_WAITING, true, Reason::AwaitingWindow, message)
 }
 
 /// The condition `Reconciling`, which is true if the operator will finish without help. It must be false for a

@@ -145,7 +145,8 @@ impl Access {
     /// Registers one of the tenant's poolers as it describes itself, unless it has a record.
     async fn register(&self, record: MultiPooler) -> Result<bool, Error> {
         let unknown = || Error::NotRegistered { what: format!("the pooler of pod {}", record.pod()) };
-        let answer = poolers::status(&Registered::pooler(record.clone(), self).ok_or_else(unknown)?).await?;
+        let answer =
+            poolers::status(&Registered::pooler(record.clone(), self).ok_or_else(unknown)?).await.0?;
         let id = answer.consensus_status.and_then(|consensus| consensus.id).ok_or_else(unknown)?;
         let cell = self.cell(&id.cell).await?;
         let (etcd, key) = (cell.etcd()?, pooler_key(&cell.root, &id));
@@ -215,7 +216,7 @@ async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> (Vec<Observ
 
 /// Asks a pooler for its status. If it does not answer, or cannot log in to PostgreSQL, looks for the reason.
 async fn ask(pooler: Registered<MultiPooler>) -> ObservedPooler {
-    let answer = poolers::status(&pooler).await;
+    let (answer, is_of_other_version) = poolers::status(&pooler).await;
     if let Err(error) = &answer {
         tracing::debug!(%error, pod = pooler.pod(), "its status is not known");
     }
@@ -225,7 +226,7 @@ async fn ask(pooler: Registered<MultiPooler>) -> ObservedPooler {
     let is_locked_up =
         answer.as_ref().is_err_and(Error::may_be_at_work) && poolers::is_locked_up(&pooler).await;
     let is_unreachable = answer.as_ref().is_err_and(Error::is_unsent);
-    let observed = ObservedPooler::new(pooler, answer.ok());
+    let observed = ObservedPooler::new(pooler, answer.ok()).of_other_version(is_of_other_version);
     observed.with_login_failure(failure).with_lockup(is_locked_up).unreachable(is_unreachable)
 }
 

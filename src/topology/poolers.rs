@@ -13,6 +13,7 @@ use super::proto::multigres::{
     PostgresStatus, SetTermPrimaryRequest, SetTermPrimaryResponse, Status, StatusRequest, StatusResponse,
 };
 use super::registered::Registered;
+use super::rpc::BOUND;
 
 /// Names of the method in v0.1.0 and in later versions.
 const STATUS: [&str; 2] =
@@ -43,9 +44,16 @@ pub enum LoginFailure {
     FullVolume,
 }
 
-/// Asks a pooler for its status.
-pub async fn status(pooler: &Registered<MultiPooler>) -> Result<StatusResponse, Error> {
-    pooler.peer()?.call_any(&STATUS, StatusRequest {}).await
+/// Asks a pooler for its status. Also returns true if it knows the method only by its later name.
+pub async fn status(pooler: &Registered<MultiPooler>) -> (Result<StatusResponse, Error>, bool) {
+    let ask = async |method: &'static str| pooler.peer()?.call(method, StatusRequest {}, BOUND).await;
+    let answer = ask(STATUS[0]).await;
+    if !answer.as_ref().is_err_and(Error::is_unimplemented) {
+        return (answer, false);
+    }
+    let answer = ask(STATUS[1]).await;
+    let is_known = !answer.as_ref().is_err_and(|error| error.is_unimplemented() || error.is_unsent());
+    (answer, is_known)
 }
 
 /// True if a pooler refuses an unknown method, but does not get as far as refusing an empty request. In between, it
@@ -152,6 +160,15 @@ mod tests {
             ("cut off", Router::new().fallback(hangs()), false),
         ] {
             assert_eq!(is_locked_up(&serve(pooler).await).await, expected, "{what}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_later_version_is_recognized_by_the_name_of_its_service() {
+        for (method, expected) in [(STATUS[0], false), (STATUS[1], true), (UNKNOWN, false)] {
+            let pooler = Router::new().route(method, post(async || refusal(Code::Internal, "")));
+            let pooler = serve(pooler.fallback(async || refusal(Code::Unimplemented, ""))).await;
+            assert_eq!(status(&pooler).await.1, expected, "{method}");
         }
     }
 

@@ -38,6 +38,7 @@ pub struct ObservedPooler {
     login_failure: Option<LoginFailure>,
     is_locked_up: bool,
     is_unreachable: bool,
+    is_of_other_version: bool,
 }
 
 impl ObservedPooler {
@@ -46,7 +47,14 @@ impl ObservedPooler {
     pub fn new(record: Registered<MultiPooler>, answer: Option<StatusResponse>) -> Self {
         let sender = |answer: &StatusResponse| answer.consensus_status.as_ref()?.id.clone();
         let answer = answer.filter(|answer| sender(answer) == record.id);
-        Self { record, answer, login_failure: None, is_locked_up: false, is_unreachable: false }
+        Self {
+            record,
+            answer,
+            login_failure: None,
+            is_locked_up: false,
+            is_unreachable: false,
+            is_of_other_version: false,
+        }
     }
 
     /// Sets the reason for which PostgreSQL opens no session.
@@ -62,6 +70,11 @@ impl ObservedPooler {
     /// Notes if it gave no answer because it accepts no connection.
     pub fn unreachable(self, is_unreachable: bool) -> Self {
         Self { is_unreachable, ..self }
+    }
+
+    /// Notes if it answers only to the names of a later version.
+    pub fn of_other_version(self, is_of_other_version: bool) -> Self {
+        Self { is_of_other_version, ..self }
     }
 
     /// The registration.
@@ -343,6 +356,7 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
             locked_out: observed.login_failure == Some(LoginFailure::WrongPassword),
             hidden_fault: observed.hidden_fault(),
             is_locked_up: observed.is_locked_up,
+            is_of_other_version: observed.is_of_other_version,
             stopped: observed.status().is_some_and(Status::is_stopped),
             has_taken_part: observed.is_member() && observed.term() <= leader_term,
             abandoned: role == Role::Standby && leader_term.is_some_and(|term| observed.is_abandoned(term)),

@@ -5,10 +5,17 @@
 //! ([`merge`](super::merge)).
 
 use serde_json::{Map, Value};
-use serde_saphyr::{DuplicateKeyPolicy, MergeKeyPolicy, MessageFormatter, Options, UserMessageFormatter};
+use serde_saphyr::budget::BudgetBreach;
+use serde_saphyr::{
+    DuplicateKeyPolicy, Error, MergeKeyPolicy, MessageFormatter, Options, UserMessageFormatter,
+};
 
 use super::merge;
 use super::source::{Node, Span, Unreadable};
+
+const MAX_DEPTH: usize = 64;
+/// Maximum number of keys and values that the anchors of a text have together, with their own aliases expanded.
+const MAX_ANCHORED: usize = 100_000;
 
 /// Reads all documents of a text, except empty ones.
 ///
@@ -24,9 +31,23 @@ fn documents(text: &str) -> Result<Vec<Node>, Unreadable> {
     let nodes: Vec<Node> = serde_saphyr::from_multiple_with_options(text, options()).map_err(|error| {
         let error = error.without_snippet();
         let span = error.location().map(|location| Span::of_error(location, text));
-        Unreadable { message: UserMessageFormatter.format_message(error).into_owned(), span }
+        let message = match cause(error) {
+            Error::Budget { breach: BudgetBreach::Depth { .. }, .. } => {
+                format!("is nested more than {MAX_DEPTH} levels deep; check the indentation and the brackets")
+            }
+            Error::Budget { .. } => {
+                "is too large with its aliases expanded; use fewer aliases within anchors".to_owned()
+            }
+            _ => UserMessageFormatter.format_message(error).into_owned(),
+        };
+        Unreadable { message, span }
     })?;
     nodes.into_iter().map(|node| merge::as_kubectl(node, text)).collect()
+}
+
+/// An error without the aliases in which it occurred.
+fn cause(error: &Error) -> &Error {
+    if let Error::AliasError { error, .. } = error { cause(error) } else { error }
 }
 
 /// The objects of a text with several JSON objects in a row, as printed by `jq`. kubectl accepts this too.
@@ -59,6 +80,8 @@ fn options() -> Options {
         merge_keys: MergeKeyPolicy::AsOrdinary,
         duplicate_keys: DuplicateKeyPolicy::PassThrough,
         budget: serde_saphyr::budget! {
+            max_depth: MAX_DEPTH,
+            max_recorded_anchor_events: MAX_ANCHORED,
             max_events: usize::MAX,
             max_nodes: usize::MAX,
             max_documents: usize::MAX,

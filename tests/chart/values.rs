@@ -30,6 +30,8 @@ fn every_value_has_the_same_effect_in_the_chart_and_the_manifests_command() {
             ("ClusterRoleBinding//prod", "/roleRef/name".into()),
             json!("prod"),
         ),
+        // Only an umbrella chart reads it.
+        (json!({ "enabled": false }), (deployment, "/spec/replicas".into()), json!(2)),
         (json!({ "replicas": 0 }), (deployment, "/spec/replicas".into()), json!(0)),
         (json!({ "replicas": 3 }), (deployment, "/spec/replicas".into()), json!(3)),
         (
@@ -347,6 +349,28 @@ fn errors_about_invalid_values_name_them() {
         assert!(error.contains(expected), "{values}: {error}");
         let error = manifests(&with_values(&values)).unwrap_err().to_string();
         assert!(error.contains(expected), "{values}: {error}");
+    }
+}
+
+#[test]
+fn values_with_which_no_pod_could_run_are_refused() {
+    let resources = |name: &str, request: Value, limit: Value| json!({ "resources": { "requests": { name: request }, "limits": { name: limit } } });
+    for (values, expected) in [
+        (
+            json!({ "resources": { "requests": { "memory": "4Gi" } } }),
+            Some("resources.requests.memory is above"),
+        ),
+        (resources("memory", json!("1Gi"), json!("1G")), Some("resources.requests.memory is above")),
+        (resources("memory", json!("1Gi"), json!("1024Mi")), None),
+        (resources("cpu", json!(1), json!("500m")), Some("resources.requests.cpu is above")),
+        (resources("cpu", json!("500m"), json!(1)), None),
+        (json!({ "webhook": { "port": 8080 } }), Some("webhook.port and ops.port are the same")),
+    ] {
+        let of_command = manifests(&with_values(&values)).err().map(|error| error.to_string());
+        for error in [render(&values).err(), of_command] {
+            assert_eq!(error.is_some(), expected.is_some(), "{values}: {error:?}");
+            assert!(error.unwrap_or_default().contains(expected.unwrap_or_default()), "{values}");
+        }
     }
 }
 

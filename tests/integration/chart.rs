@@ -72,6 +72,31 @@ async fn the_chart_can_be_installed_upgraded_rolled_back_and_removed() {
     helm.must(with(&["install"], &[])).await.unwrap();
 }
 
+#[tokio::test]
+async fn the_definitions_of_the_go_operator_are_not_replaced() {
+    let (control_plane, helm) = start().await;
+    let cells =
+        json!({"type": "array", "items": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}});
+    let schema =
+        json!({"type": "object", "properties": {"spec": {"type": "object", "properties": {"cells": cells}}}});
+    let definition = json!({
+        "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+        "metadata": {"name": "multigresclusters.multigres.com"},
+        "spec": {
+            "group": "multigres.com", "scope": "Namespaced",
+            "names": {"kind": "MultigresCluster", "plural": "multigresclusters"},
+            "versions": [{"name": "v1alpha1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema}}],
+        },
+    });
+    control_plane.kubectl().must_with_stdin(["create", "-f", "-"], &definition.to_string()).await.unwrap();
+    let error = helm.must(["install", "multigres-operator", CHART, "--take-ownership"]).await.unwrap_err();
+    assert!(
+        format!("{error:#}").contains("the Go operator of the Multigres project has installed"),
+        "{error:#}"
+    );
+    assert_eq!(definitions(&control_plane).await, 1);
+}
+
 /// The chart in `tests/revisions/chart` has its CRDs in Helm's directory `crds/`, so Helm does not own them.
 #[tokio::test]
 async fn upgrading_an_earlier_chart_keeps_the_clusters() {

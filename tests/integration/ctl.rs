@@ -1,5 +1,6 @@
 //! `kubectl multigres`: kubectl finds and runs the binary as a plugin.
 
+mod changes;
 mod documentation;
 
 use std::fs;

@@ -3,6 +3,7 @@
 
 mod amounts;
 pub mod backups;
+mod changes;
 pub mod children;
 mod documentation;
 mod naming;
@@ -73,6 +74,7 @@ fn creations() -> impl Iterator<Item = &'static Case> {
         .chain(parameters::CASES)
         .chain(units::CASES)
         .chain(primaries::CASES)
+        .chain(changes::CASES)
 }
 
 pub fn sound() -> Value {
@@ -194,8 +196,7 @@ async fn the_rules_for_updates_apply() {
 async fn warnings_appear_only_when_they_apply() {
     let namespace = Installation::shared().await.namespace("rules-warnings").await;
     update::create_volumes(&namespace, std::iter::once("made".to_owned())).await;
-    namespace.clusters().create(&sound()).await.allowed();
-    backups::write_status_with_backups(&namespace).await;
+    warnings::create_clusters(&namespace).await;
     let clusters = namespace.clusters().dry_run();
     let made = sound_as("made");
     for (rule, warned, says, silent) in warnings::CREATED {

@@ -9,6 +9,11 @@ spec:
   paused: true
   deletionProtection: true
   workloadRevision: 1
+  multigresVersion: v0.1.0
+  changes:
+    approval: Destructive
+    windows: [{cron: "0 2 * * 0", duration: 4h, timeZone: Europe/Berlin}]
+    startAt: "2026-01-02T03:04:05Z"
   switchover: {at: "2026-01-02T03:04:05Z", from: a-0, to: a-1}
   globalTopoServer:
     rootPath: /multigres/fields
@@ -103,6 +108,7 @@ spec:
     backupVolumeSize: 3Ti
     images:
       postgres: example.com/shared/postgres:17.5
+      postgresMajor: 17
       pgctld: example.com/shared/pgctld:v1
       multiPooler: example.com/shared/multipooler:v1
       postgresExporter: example.com/shared/exporter:v1
@@ -137,6 +143,7 @@ spec:
             parameters: {work_mem: 32MB, search_path: '"$user", app''s'}
           images:
             pgctld: example.com/short/pgctld:v1
+            postgresMajor: 17
             postgresExporter: example.com/short/exporter:v1
           postgresExporter:
             enabled: true

@@ -283,3 +283,10 @@ fn a_backup_is_checked_but_renders_no_objects() {
     let changed = directory.validate(&["-f", "full.yaml", "--old", "before.yaml"]);
     assert!(changed.code == Some(1) && changed.out.contains("a backup cannot be changed"), "{changed:?}");
 }
+
+#[test]
+fn the_depth_of_a_document_is_limited() {
+    let result =
+        Directory::with(&[("a.yaml", &("[".repeat(70) + &"]".repeat(70)))]).validate(&["-f", "a.yaml"]);
+    assert!(result.code == Some(2) && result.err.contains("more than 64 levels deep"), "{result:?}");
+}

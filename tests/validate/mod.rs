@@ -6,3 +6,4 @@ mod input;
 mod manual;
 mod output;
 mod render;
+mod schema;

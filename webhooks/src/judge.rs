@@ -3,7 +3,9 @@
 //! For an update, errors that the old object already had become warnings. Errors are sorted by their position in
 //! the object. The server and the commands `validate` and `render` use the same functions.
 
-use std::borrow::Cow;
+mod noise;
+mod other_operator;
+
 use std::collections::HashSet;
 
 use kube::Resource;
@@ -15,8 +17,8 @@ use crate::engine::findings::{Findings, Fingerprint, Located};
 use crate::engine::rule_set::Checked;
 use crate::knowledge::impact::Impact;
 use crate::knowledge::lookup::{Lookup, Offline};
-use crate::report::{Report, Warning, fit};
-use crate::rules;
+use crate::report::{Report, Warning, wrap};
+use crate::rules::{self, changes};
 
 /// Information that rules can use in addition to the object.
 #[derive(Clone, Copy)]
@@ -48,12 +50,32 @@ pub fn cluster(
         let applied = rules::for_cluster(&new.object.spec, old.map(|old| &old.object.spec));
         let found = applied.of_cluster(new, old, cx.lookup);
         let before = || rules::errors().of_cluster(old?, None, cx.lookup).fingerprints().into();
-        advice = sorted.extend(found, before);
-        if let Some((impact, old)) = cx.impact.zip(old).filter(|_| sorted.errors.is_empty()) {
-            consequences = impact.consequences(&old.object, &new.object, cx.lookup);
+        advice = noise::news(sorted.extend(found, before), old, cx.lookup);
+        if let Some(old) = old.filter(|_| sorted.errors.is_empty()) {
+            consequences = judge_change(&old.object, &new.object, cx, &mut sorted.errors);
         }
     }
-    sorted.report(new, consequences, advice)
+    let mut report = sorted.report(new, consequences, advice);
+    if !report.errors.is_empty() {
+        report.errors.splice(..0, other_operator::cause(&new.written()));
+    }
+    report
+}
+
+/// The consequences of a valid update, and when they begin. Adds an error if they lack approval.
+fn judge_change(
+    old: &MultigresCluster,
+    new: &MultigresCluster,
+    cx: &Context<'_>,
+    errors: &mut Vec<Located>,
+) -> Vec<String> {
+    let mut lines = cx.impact.map(|impact| impact.consequences(old, new, cx.lookup)).unwrap_or_default();
+    if old.spec.changes.is_some() || new.spec.changes.is_some() {
+        let plan = cx.impact.map(|impact| impact.plan(old, new)).unwrap_or_default();
+        errors.extend(changes::unapproved(old, new, &plan));
+        lines.extend(changes::delay(old, new, &plan, cx.lookup));
+    }
+    lines
 }
 
 /// Checks a standalone child or a MultigresBackup. For an update, `old` is the previous version.
@@ -64,7 +86,7 @@ pub fn object<T: Checked>(new: &Document<'_, T>, old: Option<&Document<'_, T>>, 
     let mut sorted = Sorted::from(document::check_schema(new, old));
     let found = T::findings(rules::all(), new, old, cx.lookup);
     let before = || T::findings(rules::errors(), old?, None, cx.lookup).fingerprints().into();
-    let advice = sorted.extend(found, before);
+    let advice = noise::news(sorted.extend(found, before), old, cx.lookup);
     sorted.report(new, Vec::new(), advice)
 }
 
@@ -123,18 +145,24 @@ impl Sorted {
 
     /// The report: errors in document order, and then as warnings the consequences, the old errors, and the warnings
     /// of the rules.
-    fn report<T>(self, new: &Document<'_, T>, consequences: Vec<String>, advice: Vec<Warning>) -> Report {
+    fn report<T: Resource>(
+        self,
+        new: &Document<'_, T>,
+        consequences: Vec<String>,
+        advice: Vec<Warning>,
+    ) -> Report {
         let consequences =
             consequences.into_iter().map(|message| Warning { rule: None, field: None, message });
-        if self.errors.is_empty() && self.kept.is_empty() {
-            return Report { errors: Vec::new(), warnings: shortened(consequences, advice) };
+        let (mut errors, mut kept) = (self.errors, self.kept);
+        if !errors.is_empty() || !kept.is_empty() {
+            let written = new.written();
+            [errors, kept] =
+                [errors, kept].map(|all| in_document_order(all, &written, |one: &Located| &one.path));
         }
-        let written = new.written();
-        let causes = |located| in_document_order(located, &written, |located: &Located| &located.path);
-        let kept = causes(self.kept).into_iter().map(old_error);
+        let warnings = consequences.chain(kept.into_iter().map(old_error)).chain(advice).collect();
         Report {
-            errors: causes(self.errors).into_iter().map(|located| located.cause).collect(),
-            warnings: shortened(consequences, kept.chain(advice)),
+            errors: errors.into_iter().map(|located| located.cause).collect(),
+            warnings: wrapped(noise::unacknowledged(warnings, new.object.meta())),
         }
     }
 }
@@ -153,13 +181,15 @@ fn old_error(Located { path, cause }: Located) -> Warning {
     Warning { rule: cause.rule, field: Some(cause.field), message }
 }
 
-/// All warnings in this order, each shortened to the length that clients show.
-fn shortened(first: impl Iterator<Item = Warning>, then: impl IntoIterator<Item = Warning>) -> Vec<Warning> {
-    let fit = |warning: Warning| match fit(&warning.message, Report::MAX_WARNING) {
-        Cow::Borrowed(_) => warning,
-        Cow::Owned(message) => Warning { message, ..warning },
+/// Continues each warning that is too long for clients in further ones.
+fn wrapped(warnings: Vec<Warning>) -> Vec<Warning> {
+    if warnings.iter().all(|warning| warning.message.len() <= Report::MAX_WARNING) {
+        return warnings;
+    }
+    let lines = |warning: Warning| {
+        wrap(&warning.message).into_iter().map(move |message| Warning { message, ..warning.clone() })
     };
-    first.chain(then).map(fit).collect()
+    warnings.into_iter().flat_map(lines).collect()
 }
 
 #[cfg(test)]

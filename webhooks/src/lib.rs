@@ -12,6 +12,7 @@ pub mod engine;
 pub mod fast;
 pub mod judge;
 pub mod knowledge;
+pub mod plan;
 pub mod report;
 pub mod rules;
 pub mod syntax;

@@ -134,6 +134,21 @@ pub fn display(value: &Value) -> String {
     }
 }
 
+/// Splits a warning into lines of at most [`Report::MAX_WARNING`] characters, between clauses if possible. Only a
+/// word that fills a line by itself is shortened.
+pub fn wrap(text: &str) -> Vec<String> {
+    let (mut lines, mut rest) = (Vec::new(), text.trim());
+    while let Some((limit, _)) = rest.char_indices().nth(Report::MAX_WARNING) {
+        let after = |mark: &str| Some(rest[..limit].rfind(mark)? + 1).filter(|end| *end >= MIN_WORDS);
+        let between_words = || rest[..limit].rfind(' ').or_else(|| rest.find(' '));
+        let end = ["; ", ": ", ", "].into_iter().find_map(after).or_else(between_words).unwrap_or(rest.len());
+        lines.push(fit(rest[..end].trim_end(), Report::MAX_WARNING).into_owned());
+        rest = rest[end..].trim_start();
+    }
+    lines.extend((!rest.is_empty()).then(|| rest.to_owned()));
+    lines
+}
+
 /// Shortens a warning to `most` characters by removing words from its end. If the warning ends with a path, the path
 /// is shortened from its beginning instead, because its end names the field.
 pub fn fit(text: &str, most: usize) -> Cow<'_, str> {
@@ -232,7 +247,20 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_long_warning_continues_after_a_clause() {
+        let [problem, remedy] = ["is wrong ".repeat(9) + "today;", "change it ".repeat(9) + "now"];
+        assert_eq!(wrap(&format!("{problem} {remedy}")), [problem, remedy]);
+    }
+
     proptest::proptest! {
+        #[test]
+        fn a_wrapped_warning_loses_no_word(text in "([a-zé;:,]{1,40} ){0,20}") {
+            let lines = wrap(&text);
+            proptest::prop_assert!(lines.iter().all(|line| (1..=Report::MAX_WARNING).contains(&line.chars().count())));
+            proptest::prop_assert_eq!(lines.join(" "), text.trim());
+        }
+
         #[test]
         fn shortened_texts_respect_the_limit(text in "[a-z.\\[\\] é(]{0,80}", most in 1..60_usize) {
             proptest::prop_assert!(fit(&text, most).chars().count() <= most);

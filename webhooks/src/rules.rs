@@ -9,8 +9,11 @@ mod ambiguous_ranges;
 mod availability;
 pub(crate) mod backup_sizes;
 mod backups;
+pub(crate) mod changes;
 pub mod child_protection;
+mod collations;
 mod conflicts;
+mod connection_limits;
 mod default_database;
 pub(crate) mod deletion_protection;
 mod etcd_members;
@@ -23,6 +26,7 @@ mod internal_tls;
 mod kubernetes;
 mod logins;
 mod lost_instances;
+mod multigres_version;
 mod names;
 mod observability;
 mod open_gateways;
@@ -40,6 +44,7 @@ pub(crate) mod requested_backups;
 mod reserved_labels;
 mod resources;
 mod restores;
+mod schedule_slips;
 mod schedules;
 mod shared_gateways;
 mod standalone;
@@ -131,6 +136,8 @@ pub const RULES: &[Rule] = &[
     topology::C34,
     primaries::C35,
     statement_timeouts::C36,
+    multigres_version::C37,
+    changes::C38,
     immutable::U01,
     topology_moves::U02,
     etcd_members::U03,
@@ -168,13 +175,15 @@ pub const RULES: &[Rule] = &[
     standby_limits::P04,
     postgres_sizes::P05,
     parameters::P07,
+    parameters::P08,
     logins::L01,
     logins::L02,
 ];
 
-/// All rules about requests. They are applied before the others.
+/// All rules about requests. They look at more than the spec.
 pub const GUARDS: &[Guard] = &[
     deletion_protection::U12,
+    changes::U21,
     child_protection::K01,
     child_protection::K02,
     child_protection::K05,
@@ -193,16 +202,23 @@ pub const WARNINGS: &[Rule] = &[
     forced_rollouts::W19,
     lost_instances::W22,
     parameters::W31,
+    collations::W38,
     storage::W14,
     images::W01,
     own_images::W26,
+    multigres_version::W37,
     priorities::W28,
     schedules::B04,
     restores::W21,
+    restores::W41,
+    parameters::W39,
+    connection_limits::L05,
+    backups::W40,
     resources::W20,
     schedules::B06,
     schedules::B08,
     schedules::B09,
+    schedule_slips::B10,
     ignored_settings::W04,
     renames::W12,
     workload_revision::W18,
@@ -227,4 +243,14 @@ pub const WARNINGS: &[Rule] = &[
     availability::W09,
     survival::W36,
     survival::W35,
+];
+
+/// The warnings about danger to data, which each update repeats. W05 has the same cause as W23, and only updates get it.
+pub(crate) const DANGERS: [&str; 6] = [
+    shared_gateways::W23.id,
+    shared_gateways::W05.id,
+    parameters::W31.id,
+    schedules::B06.id,
+    schedules::B08.id,
+    schedules::B09.id,
 ];

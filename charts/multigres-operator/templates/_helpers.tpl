@@ -108,3 +108,23 @@ helm.sh/hook: test
 helm.sh/hook-weight: {{ . | quote }}
 helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 {{- end }}
+
+{{/* A quantity of Kubernetes as a number. */}}
+{{- define "multigres-operator.amount" -}}
+{{- $factors := dict "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- $suffix := regexFind "[a-zA-Z]*$" (toString .) -}}
+{{ mulf (trimSuffix $suffix (toString .) | float64) (get $factors $suffix | default 1) }}
+{{- end }}
+
+{{/* Refuses values with which no pod of the operator could run. */}}
+{{- define "multigres-operator.check" -}}
+{{- if eq (int .Values.webhook.port) (int .Values.ops.port) }}{{ fail "webhook.port and ops.port are the same; change one of them" }}{{ end -}}
+{{- $resources := .Values.resources | default dict -}}
+{{- range $name, $request := $resources.requests -}}
+{{- with get ($resources.limits | default dict) $name -}}
+{{- if gt (include "multigres-operator.amount" $request | float64) (include "multigres-operator.amount" . | float64) -}}
+{{- fail (printf "resources.requests.%s is above resources.limits.%s; raise the limit too" $name $name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end }}

@@ -1,3 +1,4 @@
+{{- include "multigres-operator.check" . -}}
 apiVersion: v1
 kind: Service
 metadata:

@@ -2,6 +2,7 @@
 
 use super::default_values;
 use super::pools::{PoolFields, TableGroupSource};
+use crate::parameter::{canonical, find, integer};
 use crate::quantity::Quantity;
 use crate::v1alpha1::{
     DatabaseTemplateSpec, MultigresClusterSpec, PostgresqlSettings, ResourceRequirements, Sizing, StringMap,
@@ -27,6 +28,8 @@ pub struct Limit {
 
 /// Maximum number of connections of an instance.
 pub const MAX_CONNECTIONS: Limit = Limit { name: "max_connections", default: 60, sized: 100 };
+/// Number of connections to an instance that its pooler leaves for others.
+pub const OTHER_CONNECTIONS: i32 = 10;
 /// Maximum number of standbys that follow an instance.
 pub const MAX_WAL_SENDERS: Limit = Limit { name: "max_wal_senders", default: 5, sized: 10 };
 /// Average number of locks of each connection.
@@ -43,14 +46,14 @@ pub const LIMITS: [Limit; 5] = [
 impl Limit {
     /// The value in the resolved parameters of a shard.
     pub fn among(self, parameters: &StringMap) -> i32 {
-        parameters.get(self.name).and_then(|value| value.parse().ok()).unwrap_or(self.default)
+        find(parameters, self.name).and_then(|(_, value)| integer(value)).unwrap_or(self.default)
     }
 
     /// The value in a database.
     pub fn of(self, spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> i32 {
         let written =
-            settings(spec, database).into_iter().flatten().find_map(|own| own.parameters.get(self.name));
-        written.and_then(|value| value.parse().ok()).unwrap_or(match sizing(spec, database) {
+            settings(spec, database).into_iter().flatten().find_map(|own| find(&own.parameters, self.name));
+        written.and_then(|(_, value)| integer(value)).unwrap_or(match sizing(spec, database) {
             Sizing::Auto => self.sized,
             Sizing::None => self.default,
         })
@@ -68,7 +71,7 @@ pub fn parameters(
         Sizing::None => StringMap::new(),
     };
     for written in settings(spec, database).into_iter().rev().flatten() {
-        let listed = |(name, value): (&String, &String)| (listed_name(name).to_owned(), value.clone());
+        let listed = |(name, value): (&String, &String)| (canonical(name).into_owned(), value.clone());
         parameters.extend(written.parameters.iter().map(listed));
     }
     parameters

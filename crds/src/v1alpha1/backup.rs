@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::common::LocalObjectReference;
 use super::volumes::VolumeClaimTemplate;
+use crate::address::{self, Endpoint};
 use crate::{defaults, names};
 
 /// Backups of a database. A database inherits absent settings from the cluster: the location as a whole, `schedules`,
@@ -90,10 +91,22 @@ pub struct S3Backup {
 }
 
 impl S3Backup {
-    /// True if both name the same place, whatever their credentials are.
+    /// True if both name the same place, whatever their credentials are, and however they spell the endpoint.
     pub fn is_same_place(&self, other: &Self) -> bool {
-        (&self.bucket, &self.region, &self.endpoint, &self.key_prefix)
-            == (&other.bucket, &other.region, &other.endpoint, &other.key_prefix)
+        (&self.bucket, &self.region, &self.key_prefix) == (&other.bucket, &other.region, &other.key_prefix)
+            && self.server("") == other.server("")
+    }
+
+    /// The server of the bucket as pods of a namespace reach it, in a form that can be compared. None for AWS, whose
+    /// endpoints all have the same buckets.
+    pub fn server(&self, namespace: &str) -> Option<Endpoint> {
+        let url = self.endpoint.as_deref()?;
+        let host = url.split_once("://").map_or(url, |(_, host)| host);
+        let parsed = |host: &str| address::endpoints(host, namespace).pop_first();
+        let server = parsed(host).or_else(|| parsed(&format!("{host}:443")));
+        let Endpoint { host, port } = server.unwrap_or_else(|| Endpoint { host: host.to_owned(), port: 443 });
+        let is_of_aws = host.starts_with("s3") && host.ends_with(".amazonaws.com");
+        (!is_of_aws).then_some(Endpoint { host, port: if port == 80 { 443 } else { port } })
     }
 
     /// Prefix of the keys of a database's backups. Multigres gives the backups of all databases the same name, so

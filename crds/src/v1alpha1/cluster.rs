@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::backup::Backup;
+use super::changes::ChangePolicy;
 use super::common::*;
 use super::databases::DatabasesSection;
 use super::gateway::{GatewayService, GatewayTls};
@@ -127,6 +128,13 @@ pub struct MultigresClusterSpec {
     /// Moves the primary of one shard, without a failed statement. `kubectl multigres switchover` sets this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switchover: Option<Box<Switchover>>,
+    /// Approval and windows for changes that disrupt the cluster; see docs/changes.md.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changes: Option<Box<ChangePolicy>>,
+    /// Version of Multigres in the images whose tags do not show it, for example `v0.1.0`. Only admission reads it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 32))]
+    pub multigres_version: Option<String>,
 }
 
 /// Metrics of the cluster's pods for Prometheus.

@@ -52,6 +52,10 @@ pub struct DatabaseImages {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub postgres: Option<String>,
+    /// Major version of PostgreSQL in the images whose tags do not show it. Only admission reads it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 10, max = 99))]
+    pub postgres_major: Option<i32>,
     /// Image whose pgctld and pgBackRest run in the PostgreSQL image. Ignored for a PostgreSQL image that comes from the
     /// same repository or is named `pgctld`, because it has its own. When absent, every PostgreSQL image must have them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -98,7 +102,8 @@ pub struct DatabaseTemplateSpec {
     /// Configuration of PostgreSQL in this database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postgresql: Option<PostgresqlSettings>,
-    /// Copies of a commit that are needed before it is acknowledged. Default: `AT_LEAST_2`. Cannot be changed.
+    /// Copies of a commit that are needed before it is acknowledged. Default: `AT_LEAST_2`. Cannot be changed once
+    /// there is data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub durability_policy: Option<DurabilityPolicy>,
     /// The password of the superuser `postgres`. Default: a random one.

@@ -1,6 +1,7 @@
 //! Version `v1alpha1` of the API: one module per kind, and modules for shared types.
 
 mod backup;
+mod changes;
 mod cluster;
 mod common;
 mod databases;
@@ -20,6 +21,7 @@ mod volumes;
 
 pub use crate::deprecated::v1alpha1::*;
 pub use backup::*;
+pub use changes::*;
 pub use cluster::*;
 pub use common::*;
 pub use databases::*;

@@ -19,6 +19,11 @@ use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
 use crate::names;
 use crate::revision::Feature;
 
+/// The durability policy may be corrected only as long as the status says that there is no data.
+const POLICY_STAYS: &str = "!has(self.spec.durabilityPolicy) || !has(oldSelf.spec.durabilityPolicy) \
+    || self.spec.durabilityPolicy == oldSelf.spec.durabilityPolicy \
+    || has(oldSelf.status) && has(oldSelf.status.initialized) && oldSelf.status.initialized == 'False'";
+
 /// The pools of PostgreSQL instances that hold one key range of a table group.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[kube(
@@ -31,6 +36,9 @@ use crate::revision::Feature;
     namespaced,
     status = "MultiShardStatus",
     derive = "PartialEq",
+    validation = Rule::new(POLICY_STAYS)
+        .message("durabilityPolicy cannot be changed: it is read at bootstrap only")
+        .field_path(".spec.durabilityPolicy"),
     doc = "The pools of PostgreSQL instances that hold one key range of a table group.",
     printcolumn(name = "Cluster", type_ = "string", json_path = ".spec.cluster"),
     printcolumn(name = "Database", type_ = "string", json_path = ".spec.database"),
@@ -72,7 +80,6 @@ pub struct MultiShardSpec {
     pub database_record: Option<DatabaseRecord>,
     /// Copies of a commit that are needed before it is acknowledged. Multigres reads it when the shard is bootstrapped.
     #[serde(default)]
-    #[x_kube(validation = ("self == oldSelf", "durabilityPolicy cannot be changed: it is read at bootstrap only"))]
     pub durability_policy: DurabilityPolicy,
     /// The password of the superuser `postgres`.
     pub password: Password,

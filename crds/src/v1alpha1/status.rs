@@ -8,6 +8,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::changes::ChangesStatus;
 use super::unit::ShardAddress;
 
 /// An observed fact. `Unknown` until it has been observed.
@@ -67,6 +68,14 @@ pub const STALLED: &str = "Stalled";
 pub const CERTIFICATE_EXPIRING: &str = "CertificateExpiring";
 /// Condition of a cluster that is true while its gateways can send a client to another database than the one it names.
 pub const SHARED_GATEWAYS: &str = "SharedGateways";
+/// Condition that is true while a change or the renewal of a certificate waits for a window.
+pub const CHANGES_WAITING: &str = "ChangesWaiting";
+/// Condition that is true while a component is of another version of Multigres than the operator supports.
+pub const VERSION_MISMATCH: &str = "VersionMismatch";
+/// Condition that is true while PostgreSQL sorts text by another version of its collation than the data was written with.
+pub const COLLATION_CHANGED: &str = "CollationChanged";
+/// Condition that is true while a Secret has the hash of a password in place of the password.
+pub const PASSWORD_IS_HASH: &str = "PasswordIsHash";
 
 /// The condition of a type.
 pub fn condition<'c>(conditions: &'c [Condition], type_: &str) -> Option<&'c Condition> {
@@ -110,6 +119,9 @@ pub struct MultigresClusterStatus {
     /// Progress of the current rollout. Absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<RolloutStatus>,
+    /// The changes that wait for a window. Absent without `spec.changes.windows`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changes: Option<ChangesStatus>,
 }
 
 /// The facts about a cluster that `kubectl get` shows.

@@ -25,6 +25,12 @@ pub fn is_verifier_of(verifier: &str, password: &str) -> bool {
     })
 }
 
+/// True for a text that PostgreSQL would take for the hash of a password.
+pub fn is_hash(text: &str) -> bool {
+    let is_md5 = |digits: &str| digits.len() == 32 && digits.bytes().all(|c| c.is_ascii_hexdigit());
+    parse(text).is_some() || text.strip_prefix("md5").is_some_and(is_md5)
+}
+
 /// Iterations, salt and key of a verifier.
 fn parse(verifier: &str) -> Option<(NonZeroU32, Vec<u8>, Vec<u8>)> {
     let (iterations, rest) = verifier.strip_prefix("SCRAM-SHA-256$")?.split_once(':')?;
@@ -59,6 +65,7 @@ mod tests {
         let known = "SCRAM-SHA-256$4096:AQIDBAUGBwgJCgsMDQ4PEA==$8rrDg00OqaiWXJ7p+sCgHEIaBSHY89ZJl3mfIsf32oY=:\
                      05L1f+yZbiN8O0AnO40Og85NNRhvzTS57naKRWCcsIA=";
         assert!(is_verifier_of(known, "secret") && !is_verifier_of(known, "Secret"));
+        assert!(is_hash(known) && is_hash("md54ab2c5d00339c4b2a4e921d2dc4edec7") && !is_hash("md5secret"));
         // With `scram_iterations = 20000`.
         let slow = "SCRAM-SHA-256$20000:AQIDBAUGBwgJCgsMDQ4PEA==$W4oy9Rfp0qik6CJwqBnew1nm4kreUohd9vBV1OC8Q5I=:\
                     BPq++HMkidgfayAPy7Yn21/0HJrehfGvK0+maAPtrtI=";

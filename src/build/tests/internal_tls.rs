@@ -125,7 +125,7 @@ fn the_certificate_contains_every_name_that_clients_verify() {
 
 #[test]
 fn the_certificate_names_the_etcds_of_cells_in_any_order() {
-    let names = |cluster: &MultigresCluster| all_peers(cluster, &Environment::default()).dns_names;
+    let names = |cluster: &MultigresCluster| all_peers(cluster, &[], &Environment::default()).dns_names;
     let mut cluster = sample();
     cluster.spec.tls = Some(ClusterTls { internal: Some(true) });
     assert_eq!(names(&cluster), peers(CLUSTER, NAMESPACE, &Environment::default()).dns_names);
@@ -133,6 +133,11 @@ fn the_certificate_names_the_etcds_of_cells_in_any_order() {
         cell.spec.topo_server = Some(CellTopoServer { managed_spec: Some(Box::default()), external: None });
     }
     let (children, certified) = (resolve::children(&cluster), names(&cluster));
+    // They keep their names while their removal waits for a window.
+    assert_eq!(
+        all_peers(&sample(), &children.cell_topo_servers, &Environment::default()).dns_names,
+        certified
+    );
     let servers = children.cell_topo_servers.iter();
     let members = servers
         .flat_map(|etcd| crate::build::peers(etcd, &Environment::default(), etcd.spec.replicas))

@@ -68,11 +68,14 @@ fn pgctld_is_installed_for_restores_and_drills() {
 
 /// Earlier clusters have no image with pgctld, whatever the name of their PostgreSQL image.
 #[test]
-fn existing_clusters_without_a_pgctld_image_are_unchanged() {
+fn a_cluster_without_a_pgctld_image_only_checks_its_own() {
     let mut stored = stock();
     stored.spec.databases.as_mut().unwrap().images = None;
     for set in pools(&rendered(&stored)) {
         let pod = set.spec.unwrap().template.spec.unwrap();
-        assert_eq!(init_containers(&pod), [("copy-data", "postgres:15.3"), ("pgctld", "postgres:15.3")]);
+        assert_eq!(
+            init_containers(&pod),
+            ["check-image", "copy-data", "pgctld"].map(|name| (name, "postgres:15.3"))
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! `restart`, `pause` and `resume`: changes of single fields of a cluster.
+//! `restart`, `proceed`, `pause` and `resume`: changes of single fields of a cluster.
 
 use std::io;
 use std::process::ExitCode;
@@ -9,7 +9,11 @@ use k8s_openapi::jiff::Timestamp;
 use kube::Resource;
 use kube::api::{Patch, PatchParams};
 use kube::core::Request;
-use multigres_crds::v1alpha1::{MultigresCluster, PROGRESSING, condition};
+use multigres_crds::labels::APPROVE;
+use multigres_crds::v1alpha1::{
+    Approval, CHANGES_WAITING, MultigresCluster, MultigresClusterSpec, PROGRESSING, condition,
+};
+use multigres_webhooks::plan;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -32,6 +36,18 @@ pub struct RestartArgs {
     /// Wait until every pod was replaced, and show the progress
     #[arg(short, long)]
     wait: bool,
+    /// Approve the restart, in a cluster whose changes need approval
+    #[arg(long)]
+    approve: bool,
+}
+
+/// Start the changes that wait for a window
+///
+/// Sets `spec.changes.startAt`. Later changes wait again.
+#[derive(Debug, clap::Args)]
+pub struct ProceedArgs {
+    /// Name of the cluster
+    name: String,
 }
 
 /// Stop the operator from changing a cluster
@@ -54,15 +70,24 @@ pub struct ResumeArgs {
 }
 
 /// Asks the operator to replace all pods.
-pub async fn restart(session: &Session, RestartArgs { name, wait }: &RestartArgs) -> Exit {
-    if session.cluster(name).await?.spec.paused == Some(true) {
+pub async fn restart(session: &Session, RestartArgs { name, wait, approve }: &RestartArgs) -> Exit {
+    let old = session.cluster(name).await?.spec;
+    if old.paused == Some(true) {
         let options = session.options();
         bail!(
             "{name} is paused, so nothing would restart; first run: kubectl multigres resume {name}{options}"
         );
     }
-    let spec = json!({ "restartedAt": Time(Timestamp::now()) });
-    let (changed, consequences) = change(session, name, &spec).await?;
+    if !approve && old.changes.as_ref().is_some_and(|changes| changes.approval == Some(Approval::Disruptive))
+    {
+        bail!("restarts of {name} need approval; add --approve");
+    }
+    let new = MultigresClusterSpec { restarted_at: Some(now()?), ..old.clone() };
+    let mut patch = json!({ "spec": { "restartedAt": new.restarted_at } });
+    if *approve {
+        patch["metadata"] = json!({ "annotations": { APPROVE: plan::id(&old, &new) } });
+    }
+    let (changed, consequences) = merge::<MultigresCluster>(session, name, patch).await?;
     print_line(&format!("{name}: the operator replaces every pod, one at a time"))?;
     print_consequences(&consequences)?;
     if !wait {
@@ -86,6 +111,28 @@ pub async fn restart(session: &Session, RestartArgs { name, wait }: &RestartArgs
         return Ok(ExitCode::from(INTERRUPTED));
     }
     print_line(&format!("{name}: every pod was replaced"))?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The current time as an API server stores it.
+fn now() -> anyhow::Result<Time> {
+    Ok(Time(Timestamp::from_second(Timestamp::now().as_second())?))
+}
+
+/// Lets the changes begin that wait for a window.
+pub async fn proceed(session: &Session, ProceedArgs { name }: &ProceedArgs) -> Exit {
+    let cluster = session.cluster(name).await?;
+    let status = cluster.status.unwrap_or_default();
+    // The operator may not have seen the last change yet.
+    let is_known = status.observed_generation == cluster.metadata.generation;
+    let has_windows = cluster.spec.changes.is_some_and(|changes| !changes.windows.is_empty());
+    if !has_windows || (is_known && condition(&status.conditions, CHANGES_WAITING).is_none()) {
+        print_line(&format!("{name}: nothing waits for a window"))?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    change(session, name, &json!({ "changes": { "startAt": now()? } })).await?;
+    print_line(&format!("{name}: the changes that wait begin now"))?;
+    print_consequences(&status.changes.unwrap_or_default().waiting)?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -129,10 +176,17 @@ pub async fn patch<K: Resource<DynamicType = ()> + DeserializeOwned>(
     name: &str,
     spec: &Value,
 ) -> anyhow::Result<(K, Vec<String>)> {
+    merge(session, name, json!({ "spec": spec })).await
+}
+
+async fn merge<K: Resource<DynamicType = ()> + DeserializeOwned>(
+    session: &Session,
+    name: &str,
+    patch: Value,
+) -> anyhow::Result<(K, Vec<String>)> {
     let params = PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() };
     let objects = Request::new(K::url_path(&(), Some(&session.namespace)));
-    let patch = Patch::Merge(json!({ "spec": spec }));
-    let answer = session.send(objects.patch(name, &params, &patch)).await?;
+    let answer = session.send(objects.patch(name, &params, &Patch::Merge(patch))).await?;
     let warnings = answer.warnings.clone();
     Ok((serde_json::from_value(answer.object()?)?, warnings))
 }
@@ -149,7 +203,9 @@ fn pending(cluster: &MultigresCluster, generation: Option<i64>) -> Option<String
         return Some(rollout_progress(rollout));
     }
     let progressing = condition(&status.conditions, PROGRESSING);
-    progressing.filter(|condition| condition.status == "True").map(|condition| condition.message.clone())
+    progressing
+        .filter(|condition| status.has_waiting_changes() || condition.status == "True")
+        .map(|condition| condition.message.clone())
 }
 
 #[cfg(test)]

@@ -12,17 +12,17 @@ use kube::Resource;
 use multigres_certs::Credentials;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, MultiCell, MultiShard, ReadSecret};
+use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, CHANGES_WAITING, MultiCell, MultiShard, ReadSecret};
 use multigres_planner::Reason;
 use multigres_planner::logins::secret_digest;
 
 use self::memory::{ReadSecrets, Reading};
-use super::{Child, Report, secrets};
+use super::{Child, Report, secrets, window};
 use crate::controllers::context::Context;
 use crate::controllers::runtime::intervals::FAST_POLL_INTERVAL;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
-use crate::status::ConditionState;
+use crate::status::{ConditionState, awaiting_window};
 
 /// Interval at which a Secret is read.
 const SECRET_INTERVAL: Duration = Duration::from_mins(10);
@@ -39,20 +39,41 @@ const INTERNAL: &str = "internal";
 /// Keys of the credentials of a bucket. The last one is optional.
 const BUCKET: [&str; 3] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
 
-/// The Secret with the certificate of a cell's gateway, and a condition if the certificate expires soon.
-pub async fn certificate(cell: &MultiCell, cx: &Context) -> (Option<ReadSecret>, Option<ConditionState>) {
+/// The Secret with the certificate of a cell's gateway. Reports if it expires soon, or if its renewal waits.
+pub async fn certificate(cell: &MultiCell, cx: &Context, report: &mut Report) -> Option<ReadSecret> {
     let before = cell.status.as_ref().and_then(|status| status.certificate.as_ref());
     let Some(tls) = cell.spec.multi_gateway.tls.as_ref().filter(|_| !cell.spec.paused) else {
-        return (before.cloned(), None);
+        return before.cloned();
     };
-    let event =
-        (EventReason::CertificateRenewed, "gateways are replaced, so that clients see the new certificate");
+    let window = window::of_renewal(before, window::closed_until(cell, cx));
+    let event = window.is_none().then_some((
+        EventReason::CertificateRenewed,
+        "gateways are replaced, so that clients see the new certificate",
+    ));
     let reading =
         check(cell, cx, &cx.children.read_secrets, &tls.secret_ref.name, before, event, of_certificate).await;
     let now = SystemTime::from(cx.clock.now().0);
     let ending = reading.as_ref().filter(|reading| reading.warns_from.is_some_and(|from| from <= now));
-    let expiring = ending.and_then(|reading| expiring(&reading.secret));
-    (reading.map(|reading| reading.secret).or_else(|| before.cloned()), expiring)
+    report.conditions.extend(ending.and_then(|reading| expiring(&reading.secret)));
+    in_use(reading, before, window, report)
+}
+
+/// The certificate that pods are to be started with: the one that was read, unless its renewal waits for a window.
+fn in_use(
+    reading: Option<Reading>,
+    before: Option<&ReadSecret>,
+    window: Option<Timestamp>,
+    report: &mut Report,
+) -> Option<ReadSecret> {
+    let Some(Reading { secret, .. }) = reading else { return before.cloned() };
+    let is_renewed = before.is_some_and(|before| before.renewed != secret.renewed);
+    let Some(start) = window.filter(|_| is_renewed) else { return Some(secret) };
+    if !report.conditions.iter().any(|condition| condition.type_ == CHANGES_WAITING) {
+        let what = format!("pods restart with the renewed certificate of Secret {}", secret.name);
+        report.conditions.push(awaiting_window(&what, start));
+    }
+    report.next_poll = report.next_poll.or(Some(CHECK_INTERVAL));
+    before.cloned()
 }
 
 /// The Secret with the credentials of the bucket with a shard's backups.
@@ -65,7 +86,7 @@ pub async fn bucket_credentials(shard: &MultiShard, cx: &Context) -> Option<Read
     } else {
         "instances are replaced one at a time, so that backups use the new credentials"
     };
-    let event = (EventReason::CredentialsChanged, effect);
+    let event = Some((EventReason::CredentialsChanged, effect));
     let reading = check(shard, cx, &cx.children.read_secrets, &secret.name, before, event, of_bucket).await;
     reading.map(|reading| reading.secret).or_else(|| before.cloned())
 }
@@ -79,17 +100,18 @@ pub async fn internal_certificate<K: Child>(
 ) -> Option<ReadSecret> {
     let before = child.internal_certificate();
     let secret = child.pods().internal_tls_secret_ref.as_ref().filter(|_| !child.paused());
+    let window = secret.and_then(|_| window::of_renewal(before, window::closed_until(child, cx)));
     let reading = match secret {
         Some(secret) => {
-            let event = (
+            let event = window.is_none().then_some((
                 EventReason::CertificateRenewed,
                 "pods are replaced, so that they present the new certificate",
-            );
+            ));
             check(child, cx, &cx.children.internal_secrets, &secret.name, before, event, of_components).await
         }
         None => None,
     };
-    let certificate = reading.map(|reading| reading.secret).or_else(|| before.cloned());
+    let certificate = in_use(reading, before, window, report);
     let renewed = |secret: Option<&ReadSecret>| secret.and_then(|secret| secret.renewed.clone());
     if renewed(certificate.as_ref()) != renewed(before) {
         // Writing the status triggers no reconciliation, but the next one replaces pods according to it.
@@ -105,7 +127,7 @@ pub fn internal_digest(trusted: &[u8], certificate: &[u8]) -> String {
     secret_digest(INTERNAL, &[trusted, certificate])
 }
 
-/// Reads a Secret regularly, or when the watch shows a change, and publishes an Event if it has another content. If the
+/// Reads a Secret regularly, or when the watch shows a change, and publishes `event` if it has another content. If the
 /// Secret cannot be read or used, returns its last known content, so that no pod is replaced.
 async fn check<K: Resource<DynamicType = ()>>(
     object: &K,
@@ -113,7 +135,7 @@ async fn check<K: Resource<DynamicType = ()>>(
     memory: &ReadSecrets,
     name: &str,
     before: Option<&ReadSecret>,
-    (reason, effect): (EventReason, &str),
+    event: Option<(EventReason, &str)>,
     read: impl FnOnce(&str, &Secret) -> Option<Reading>,
 ) -> Option<Reading> {
     let uid = object.uid_str();
@@ -134,7 +156,8 @@ async fn check<K: Resource<DynamicType = ()>>(
     };
     memory.0.insert(uid, (cx.clock.moment(), Reading { version, ..reading.clone() }));
     let reading = reading.following(before);
-    if reading.secret.renewed.as_ref() != before.and_then(|before| before.renewed.as_ref()) {
+    let is_renewed = reading.secret.renewed.as_ref() != before.and_then(|before| before.renewed.as_ref());
+    if let Some((reason, effect)) = event.filter(|_| is_renewed) {
         let note = format!("Secret {name} was changed: {effect}");
         cx.events.normal(&object.object_ref(&()), reason, note).await;
     }
@@ -144,11 +167,9 @@ async fn check<K: Resource<DynamicType = ()>>(
 /// Reads a certificate. Gateways would not start with an unusable one, so it is ignored.
 fn of_certificate(uid: &str, secret: &Secret) -> Option<Reading> {
     let [certificate, key] = ["tls.crt", "tls.key"].map(|key| value(secret, key));
-    let (certificate, key) = certificate.zip(key)?;
-    let text = |value: &[u8]| String::from_utf8(value.to_vec()).ok();
-    let credentials = Credentials::from_pem(text(certificate)?, text(key)?).ok()?;
-    let mut reading = Reading::new(uid, secret, &[certificate, key]);
-    reading.secret.expires = Timestamp::try_from(credentials.not_after()).ok().map(Time);
+    let credentials = credentials(secret)?;
+    let mut reading = Reading::new(uid, secret, &[certificate?, key?]);
+    reading.secret.expires = expiry(&credentials);
     reading.warns_from = credentials.not_after().checked_sub(WARNING.min(credentials.lifetime() / 3));
     Some(reading)
 }
@@ -156,7 +177,18 @@ fn of_certificate(uid: &str, secret: &Secret) -> Option<Reading> {
 /// Reads the certificate of components, and the authorities that they trust.
 fn of_components(_: &str, secret: &Secret) -> Option<Reading> {
     let [trusted, certificate] = ["ca.crt", "tls.crt"].map(|key| value(secret, key));
-    Some(Reading::new(INTERNAL, secret, &[trusted?, certificate?]))
+    let mut reading = Reading::new(INTERNAL, secret, &[trusted?, certificate?]);
+    reading.secret.expires = credentials(secret).as_ref().and_then(expiry);
+    Some(reading)
+}
+
+fn credentials(secret: &Secret) -> Option<Credentials> {
+    let text = |key| String::from_utf8(value(secret, key)?.to_vec()).ok();
+    Credentials::from_pem(text("tls.crt")?, text("tls.key")?).ok()
+}
+
+fn expiry(credentials: &Credentials) -> Option<Time> {
+    Timestamp::try_from(credentials.not_after()).ok().map(Time)
 }
 
 fn of_bucket(uid: &str, secret: &Secret) -> Option<Reading> {
@@ -227,6 +259,21 @@ mod tests {
             assert!((earliest..=latest).contains(&left), "{lifetime:?}: {left:?}");
             let message = expiring(&reading.secret).unwrap().message;
             assert!(message.starts_with("The certificate in Secret a expires on 2027-"), "{message}");
+        }
+    }
+
+    #[test]
+    fn a_renewal_is_kept_from_the_pods_until_its_window() {
+        let before = bucket("a", "first").following(None).secret;
+        for (key, window, waits) in [
+            ("second", Some(Timestamp::MAX), true),
+            ("second", None, false),
+            ("first", Some(Timestamp::MAX), false),
+        ] {
+            let (reading, mut report) = (bucket("a", key).following(Some(&before)), Report::default());
+            let expected = if waits { before.clone() } else { reading.secret.clone() };
+            assert_eq!(in_use(Some(reading), Some(&before), window, &mut report), Some(expected));
+            assert_eq!((report.conditions.len(), report.next_poll.is_some()), (usize::from(waits), waits));
         }
     }
 

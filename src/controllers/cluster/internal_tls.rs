@@ -8,7 +8,7 @@ use std::time::SystemTime;
 use kube::ResourceExt;
 use multigres_certs::PeerSecrets;
 use multigres_crds::kind::{ChildKind, StoredObject};
-use multigres_crds::v1alpha1::MultigresCluster;
+use multigres_crds::v1alpha1::{MultigresCluster, TopoServer};
 use multigres_crds::{labels, names, resolve, with_child_type};
 use multigres_planner::Reason;
 
@@ -20,7 +20,7 @@ use crate::observe::ObjectKey;
 use crate::status::Trouble;
 
 /// Ensures that a cluster that uses TLS internally has a valid certificate. Its pods need it to start.
-pub async fn ensure(cluster: &MultigresCluster, cx: &Context) -> Result<(), Trouble> {
+pub async fn ensure(cluster: &MultigresCluster, held: &[TopoServer], cx: &Context) -> Result<(), Trouble> {
     if resolve::internal_tls(cluster).is_none() {
         return Ok(());
     }
@@ -29,7 +29,7 @@ pub async fn ensure(cluster: &MultigresCluster, cx: &Context) -> Result<(), Trou
     let namespace = cluster.namespace_str();
     let keys = names.each_ref().map(|name| ObjectKey::new("Secret", namespace, name));
     let intervals = keys.each_ref().map(|key| certificates::interval(cx, &owner, key));
-    let peers = build::all_peers(cluster, &cx.environment);
+    let peers = build::all_peers(cluster, held, &cx.environment);
     let (now, time) = (cx.clock.moment(), SystemTime::from(cx.clock.now().0));
     let (known, checked) = cx.clusters.with(cluster, |known| known.internal_tls.clone()).unzip();
     let known = known.unwrap_or_default();

@@ -104,7 +104,7 @@ fn in_root<'s>(shards: &'s [MultiShard], root: &'s str) -> impl Iterator<Item = 
 }
 
 /// The metadata with which a child is created: its name, and the labels that the operator sets.
-fn desired<K: Resource<DynamicType = ()>>(child: &K) -> ObjectMeta {
+pub fn desired<K: Resource<DynamicType = ()>>(child: &K) -> ObjectMeta {
     let is_own = |key: &String| OWN_PREFIXES.iter().any(|prefix| key.starts_with(prefix));
     let labels = child.labels().iter().filter(|(key, _)| is_own(key));
     ObjectMeta {

@@ -17,7 +17,7 @@ use kube::Resource;
 use multigres_crds::defaults;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, Truth};
-use multigres_planner::logins::{FoundRole, MONITOR, ROLES, RolePlan, WantedRole, plan, protection};
+use multigres_planner::logins::{FoundRole, MONITOR, ROLES, RolePlan, WantedRole, is_hash, plan, protection};
 use multigres_planner::password::StoredPassword;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
@@ -104,6 +104,8 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         let password = passwords::of_exporter(shard, cx).await.map_err(|trouble| troubles.push(trouble));
         wanted.push(WantedRole::of_exporter(password.ok()));
     }
+    let with_hash = wanted.iter().find(|role| role.password.as_deref().is_some_and(is_hash));
+    cx.shards.with(shard, |known| known.role_with_hash = with_hash.map(|role| role.name.to_owned()));
     let protection = protection(&shard.spec);
     let digest = digest(shard, record, &wanted, &connections, &protection);
     if let Some(checked) = checked.filter(|checked| checked.digest == digest) {

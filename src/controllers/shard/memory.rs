@@ -12,6 +12,7 @@ use tokio_util::task::TaskTracker;
 use super::backups::memory::Backups;
 use super::failover::memory::Failovers;
 use super::logins::CheckedLogins;
+use super::notices::Collations;
 use super::readiness::ReadySince;
 use super::superuser::memory::KnownPassword;
 use super::task::Task;
@@ -42,6 +43,9 @@ pub(super) struct Remembered {
     pub had_data: bool,
     pub password: KnownPassword,
     pub logins: Option<CheckedLogins>,
+    /// A role whose Secret has the hash of a password.
+    pub role_with_hash: Option<String>,
+    pub collations: Option<Collations>,
     /// Moment at which the certificate of pgBackRest was last valid.
     pub certificate_checked: Option<Moment>,
     /// Reason of the condition `BackedUp`.

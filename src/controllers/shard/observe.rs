@@ -17,7 +17,7 @@ use super::backups;
 use super::superuser::{self, Review};
 use super::task::Task;
 use crate::build::Manifest;
-use crate::controllers::child::{certificate_in_use, topology, volumes};
+use crate::controllers::child::{certificate_in_use, topology, volumes, window};
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
 use crate::topology::Roles;
@@ -38,7 +38,10 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     // Read before the roles, which then show the result of a task that has just ended.
     let task = cx.shards.with(shard, |known| known.task.clone());
     let roles = roles(shard, cx).await;
-    let handovers = handovers(shard, task == Some(Task::Handover));
+    let mut handovers = handovers(shard, task == Some(Task::Handover));
+    if window::closed_until(shard, cx).is_some() {
+        handovers.failback_after = Duration::MAX;
+    }
     let is_changing = handovers.request.is_some()
         || shard.status.as_ref().is_some_and(|status| {
             status.rollout.is_some() || status.observed_generation != shard.metadata.generation

@@ -14,8 +14,8 @@ use multigres_planner::shard::{Answer, Decision, ShardState, Wait};
 use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
 use super::act::Done;
-use super::backups;
 use super::observe::Seen;
+use super::{backups, notices};
 use crate::build::Manifest;
 use crate::controllers::child::{Report, StatusParts, startup_secrets, volumes};
 use crate::controllers::context::Context;
@@ -90,6 +90,7 @@ pub async fn report(
         || (is_changing && troubles.is_empty());
     let repository = backups.as_ref().and_then(|backups| backups.repository.clone());
     let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
+    let notices = notices::conditions(shard, cx, &state).await;
     let report = Report {
         troubles,
         requirements: vec![serving, following],
@@ -97,6 +98,7 @@ pub async fn report(
         conditions: [rewritten(&containers).filter(|_| !state.is_paused), restore.condition, backed_up]
             .into_iter()
             .flatten()
+            .chain(notices)
             .collect(),
         next_poll: polls.then(|| if is_busy { fast_poll(decision.without_primary) } else { POLL_INTERVAL }),
     };

@@ -71,8 +71,8 @@ mod tests {
         let values: Value = defaults().unwrap();
         let schema = schema().unwrap();
         let mut known: Vec<&String> = schema["properties"].as_object().unwrap().keys().collect();
-        // Helm's own value.
-        known.retain(|name| *name != "global");
+        // Values of an umbrella chart.
+        known.retain(|name| !["global", "enabled"].contains(&name.as_str()));
         let mut given: Vec<&String> = values.as_object().unwrap().keys().collect();
         known.sort();
         given.sort();

@@ -10,7 +10,7 @@ use multigres_webhooks::report::quote;
 
 use super::{ChildState, ClusterView, etcd_available, gateway_available, orch_available};
 use crate::status::backups::BACKED_UP;
-use crate::status::conditions::{ConditionState, Trouble, paused, reconciling};
+use crate::status::conditions::{ConditionState, Trouble, awaiting_window, paused, reconciling};
 
 /// The condition `Available`, which is true if everything in the spec serves. Components without pods are ignored.
 pub(super) fn availability(
@@ -83,12 +83,19 @@ pub(super) fn cluster_conditions(
     children: &[ChildState<'_>],
     available: ConditionState,
 ) -> Vec<ConditionState> {
-    let progress = progress(view, children);
+    let (progress, waiting) = (progress(view, children), waiting(view));
     let progressing = match &progress {
         Some((reason, message)) => ConditionState::new(PROGRESSING, true, *reason, message),
-        None => {
-            ConditionState::new(PROGRESSING, false, Reason::Reconciled, "Cluster reconciliation complete.")
-        }
+        // GitOps tools must not wait for a window, because they would give up.
+        None => match &waiting {
+            Some(waiting) => ConditionState::new(PROGRESSING, false, waiting.reason, &waiting.message),
+            None => ConditionState::new(
+                PROGRESSING,
+                false,
+                Reason::Reconciled,
+                "Cluster reconciliation complete.",
+            ),
+        },
     };
     let ready = if let Some(trouble) = view.troubles.first() {
         ConditionState::new(READY, false, trouble.reason, &trouble.message)
@@ -97,7 +104,9 @@ pub(super) fn cluster_conditions(
     } else if let Some((reason, message)) = progress {
         ConditionState::new(READY, false, reason, message)
     } else {
-        let everything = || ConditionState::new(READY, true, Reason::Ready, "The cluster is ready.");
+        let message = waiting.as_ref().map(|waiting| format!(" {}", waiting.message)).unwrap_or_default();
+        let everything =
+            || ConditionState::new(READY, true, Reason::Ready, format!("The cluster is ready.{message}"));
         child_with(children, READY, "False")
             .map_or_else(everything, |(reason, message)| ConditionState::new(READY, false, reason, message))
     };
@@ -113,12 +122,24 @@ pub(super) fn cluster_conditions(
         conditions.push(ConditionState::new(SHARED_GATEWAYS, true, shared.reason, &shared.message));
     }
     conditions.extend(backed_up(children));
-    let expiring = child_with(children, CERTIFICATE_EXPIRING, "True");
+    let notice = |type_| {
+        child_with(children, type_, "True")
+            .map(|(reason, message)| ConditionState::new(type_, true, reason, message))
+    };
     conditions.extend(
-        expiring.map(|(reason, message)| ConditionState::new(CERTIFICATE_EXPIRING, true, reason, message)),
+        [CERTIFICATE_EXPIRING, VERSION_MISMATCH, COLLATION_CHANGED, PASSWORD_IS_HASH]
+            .into_iter()
+            .filter_map(notice),
     );
+    conditions.extend(waiting.or_else(|| notice(CHANGES_WAITING)));
     conditions.extend(view.paused.then(paused));
     conditions
+}
+
+/// The condition about changes of the spec that wait for a window.
+fn waiting(view: &ClusterView) -> Option<ConditionState> {
+    let changes = view.changes.as_ref()?;
+    Some(awaiting_window(changes.waiting.first()?, changes.next_window.as_ref()?.0))
 }
 
 /// The condition about backups: that of the first shard with a problem, or True. None if no shard has a status yet. It

@@ -266,7 +266,7 @@ fn the_expansion_of_aliases_is_limited() {
     assert!(read(&bomb(3)).is_ok());
     let wide = |aliases: usize| format!("a: &a [{}]\nb: [{}]\n", "1, ".repeat(1000), "*a, ".repeat(aliases));
     assert!(read(&wide(200)).is_ok());
-    for (text, limit) in [(bomb(10), "RecordedAnchorEvents"), (wide(2000), "replay")] {
+    for (text, limit) in [(bomb(10), "too large with its aliases"), (wide(2000), "replay")] {
         let Unreadable { message, .. } = read(&text).unwrap_err();
         assert!(message.contains(limit), "{message}");
     }

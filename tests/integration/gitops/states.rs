@@ -46,6 +46,15 @@ fn clusters() -> Vec<(&'static str, Value, Expected)> {
     vec![
         ("cluster-just-created", edited(ready(), "/status", json!({"observedGeneration": -1})), IN_PROGRESS),
         (
+            "cluster-awaiting-window",
+            state(|view| {
+                let waiting = vec!["app/0-inf: 3 pods restart one at a time, primary last".to_owned()];
+                let next_window = Some(Time("2026-01-04T02:00:00Z".parse().unwrap()));
+                view.changes = Some(ChangesStatus { waiting, next_window, ..ChangesStatus::default() });
+            }),
+            CURRENT,
+        ),
+        (
             "cluster-creating",
             state(|view| view.missing = vec![child("MultiShard", "small-app-default-0-inf")]),
             IN_PROGRESS,

@@ -96,6 +96,7 @@ fn restored(cluster: &mut Value, database: &str, target: Value) {
     let mut from = json!({"cluster": "source", "database": database});
     from["target"] = target;
     super::database(cluster, 0)["spec"]["restoreFrom"] = from;
+    cluster["spec"]["databases"]["images"] = json!({"postgres": "example.com/postgres:16.4"});
 }
 
 /// Gives the second database two shards, and restores it from a database with one.
@@ -104,11 +105,12 @@ fn restored_in_two_shards(cluster: &mut Value, target: Value) {
     spec["tableGroups"][0]["partitioning"]["shards"] = json!(2);
     spec["restoreFrom"] = json!({"cluster": "source", "database": "short"});
     spec["restoreFrom"]["target"] = target;
+    cluster["spec"]["databases"]["images"] = json!({"postgres": "example.com/postgres:16.4"});
 }
 
 /// Restores the first database from a bucket into its own one.
 fn restored_from_bucket(cluster: &mut Value, prefix: &str) {
-    let s3 = |prefix: &str| json!({"bucket": "backups", "region": "r", "keyPrefix": prefix});
+    let s3 = |prefix: &str| json!({"bucket": "backups", "region": "us-east-1", "keyPrefix": prefix});
     cluster["spec"]["backup"] = json!({"s3": s3("a")});
     let from = json!({"cluster": "sound", "database": "short", "repository": {"s3": s3(prefix)}});
     database(cluster, 0)["spec"]["restoreFrom"] = from;

@@ -37,6 +37,9 @@ warnings. Rules marked † are also in the CRDs, and hold even without the webho
 | `W…` | warnings, which refuse nothing |
 
 A standalone child, which no cluster manages, is also checked by the other rules for the fields that it has.
+
+An update gets only the warnings that it causes, and those about danger to data. An annotation
+[acknowledges](validate.md#acknowledge-a-warning) a warning that you accept.
 ";
 
 /// Name in the documentation for the random namespaces.
@@ -203,8 +206,7 @@ async fn of_backups(installation: &Installation, examples: &mut Examples) {
 async fn of_warnings(installation: &Installation, examples: &mut Examples) {
     let shell = Shell::new(installation, "examples-warnings").await;
     update::create_volumes(&shell.0, std::iter::once("made".to_owned())).await;
-    shell.0.clusters().create(&sound()).await.allowed();
-    backups::write_status_with_backups(&shell.0).await;
+    warnings::create_clusters(&shell.0).await;
     for (rule, edit, says, _) in warnings::CREATED {
         if !examples.contains_key(rule) {
             examples.insert(rule, shell.warning("create", &edited(sound_as("made"), *edit), says).await);
@@ -235,6 +237,15 @@ async fn of_requests(installation: &Installation, examples: &mut Examples) {
     examples.insert("K05", warning.to_owned());
     let delete = ["delete", "multigrescluster", "small"];
     examples.insert("U12", shell.print(&delete, &Value::Null).await);
+    shell
+        .0
+        .clusters()
+        .merge("small", json!({"spec": {"changes": {"approval": "Disruptive"}}}))
+        .await
+        .allowed();
+    let restart = r#"--patch={"spec": {"restartedAt": "2026-01-02T03:04:05Z"}}"#;
+    let restart = ["patch", "multigrescluster", "small", "--type=merge", restart];
+    examples.insert("U21", shell.print(&restart, &Value::Null).await);
 }
 
 async fn examples() -> Examples {

@@ -89,6 +89,16 @@ pub const CASES: &[Case] = &[
             "8192MB are more than the memory limit \"4Gi\" of PostgreSQL",
         )],
     ),
+    ("P08", |c| set(c, &json!({"statement_timeout": "1min"})), &[]),
+    (
+        "P08",
+        |c| set(c, &json!({"idle_session_timeout": "1h"})),
+        &[(
+            "Invalid",
+            "spec.databases.templates[0].spec.postgresql.parameters[idle_session_timeout]",
+            "it would end the connections or statements of poolers and backups; use 0",
+        )],
+    ),
     ("P07", |c| set(c, &json!({"shared_preload_libraries": "pg_stat_statements"})), &[]),
     (
         "P07",

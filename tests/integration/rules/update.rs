@@ -271,10 +271,14 @@ pub const CASES: &[Stored] = &[
                 |c| {
                     database(c, 0)["spec"]["durabilityPolicy"] = json!("MULTI_CELL_AT_LEAST_2");
                     c["spec"]["workloadRevision"] = json!(5);
-                    c["spec"]["backup"] = json!({"s3": {"bucket": "b", "region": "r"}});
+                    c["spec"]["backup"] = json!({"s3": {"bucket": "backups", "region": "us-east-1"}});
                 },
                 &[
-                    ("Forbidden", "spec.backup", "backups cannot move from a volume to \"b\" in \"r\""),
+                    (
+                        "Forbidden",
+                        "spec.backup",
+                        "backups cannot move from a volume to \"backups\" in \"us-east-1\"",
+                    ),
                     (
                         "Forbidden",
                         "spec.databases.templates[0].spec.durabilityPolicy",

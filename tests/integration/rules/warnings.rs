@@ -46,8 +46,62 @@ fn prioritized(cluster: &mut Value, class: &str) {
     cluster["spec"]["admin"] = json!({"spec": {"placement": {"priorityClassName": class}}});
 }
 
+fn preloads(cluster: &mut Value) {
+    cluster["spec"]["databases"]["postgresql"] =
+        json!({"parameters": {"shared_preload_libraries": "pg_stat_statements"}});
+}
+
+fn restored(cluster: &mut Value) {
+    database(cluster, 1)["spec"]["restoreFrom"] = json!({"cluster": "preloading"});
+}
+
+/// Creates the valid cluster, and the source of a restore.
+pub async fn create_clusters(namespace: &Namespace<'_>) {
+    for cluster in [edited(sound_as("preloading"), preloads), sound()] {
+        namespace.clusters().create(&cluster).await.allowed();
+    }
+    let end = "2026-01-02T03:04:05Z";
+    let backup = json!({"count": 1, "full": [end], "earliestRecoverable": end});
+    let status = json!({"status": {"databases": {"full": {"backup": backup}}}});
+    namespace.clusters().merge_subresource("status", "preloading", status).await.allowed();
+    backups::write_status_with_backups(namespace).await;
+}
+
 /// Warnings about new clusters.
 pub const CREATED: &[Warned] = &[
+    (
+        "W37",
+        |c| *images(c) = json!({"multiPooler": "example.com/multigres:main"}),
+        "image \"example.com/multigres:main\" may not be Multigres v0.1; if it is, set multigresVersion: v0.1.0",
+        |c| {
+            *images(c) = json!({"multiPooler": "example.com/multigres:main"});
+            c["spec"]["multigresVersion"] = json!("v0.1.0");
+        },
+    ),
+    (
+        "W39",
+        |c| parameters::set(c, &json!({"transaction_isolation": "repeatable read"})),
+        "transaction_isolation has no effect here; did you mean default_transaction_isolation?",
+        |c| parameters::set(c, &json!({"default_transaction_isolation": "repeatable read"})),
+    ),
+    (
+        "W40",
+        |c| stored_at(c, "https://backups.s3.example.com"),
+        "the endpoint names the bucket too; \"s3.example.com\" may be meant",
+        |c| stored_at(c, "https://s3.example.com"),
+    ),
+    (
+        "L05",
+        |c| database(c, 0)["spec"]["roles"][0]["connectionLimit"] = json!(20),
+        "role \"app\": sessions fail above connectionLimit 20 instead of waiting; use at least 90",
+        |c| database(c, 0)["spec"]["roles"][0]["connectionLimit"] = json!(90),
+    ),
+    (
+        "B10",
+        |c| c["spec"]["backup"] = full_backups("* 2 * * *"),
+        "backup \"* 2 * * *\" has runs 1 min apart; check its minute and hour",
+        |c| c["spec"]["backup"] = full_backups("0 2 * * *"),
+    ),
     (
         "B06",
         |c| c["spec"]["backup"] = json!({"schedules": []}),
@@ -391,6 +445,15 @@ pub const CREATED: &[Warned] = &[
         "replaceLostInstances: the volume of an instance that cannot follow the primary is deleted and restored from a backup",
         nothing,
     ),
+    (
+        "W41",
+        restored,
+        "\"full\": its source preloads \"pg_stat_statements\"; set the same shared_preload_libraries",
+        |c| {
+            restored(c);
+            preloads(c);
+        },
+    ),
 ];
 
 /// Warnings about updates of the valid cluster, which is paused and has no children.
@@ -438,6 +501,12 @@ pub const CHANGED: &[Warned] = &[
         |c| cell(c)["spec"]["multiGateway"]["tls"] = json!({"secretRef": {"name": "gateway"}}),
         "MultiCell sound-zone-a: the certificate in Secret gateway expires on 2026-01-16 at 03:04 UTC",
         nothing,
+    ),
+    (
+        "W38",
+        |c| *images(c) = json!({"postgres": "postgres:17.7-bookworm"}),
+        "may sort text differently; run REINDEX DATABASE after the rollout",
+        |c| *images(c) = json!({"postgres": "postgres:17.7-trixie"}),
     ),
     (
         "W18",

@@ -25,7 +25,7 @@ kubectl describe multigrescluster NAME                     # conditions, childre
 
 | condition | meaning of `True` |
 |---|---|
-| `Ready` | everything in the spec serves and is up to date, and every instance follows its primary |
+| `Ready` | everything in the spec serves and is up to date, except for what waits for a window, and every instance follows its primary |
 | `Available` (of a cluster) | everything in the spec serves |
 | `Progressing` | work is left |
 | `Reconciling` | work is left, and the operator finishes it without help |
@@ -33,6 +33,10 @@ kubectl describe multigrescluster NAME                     # conditions, childre
 | `Paused` | the operator writes nothing |
 | `ImmutableField`, `ImageRewritten` | an object differs from the spec, and the operator cannot change it |
 | `CertificateExpiring` | the certificate of a gateway ends within 14 days, or within the last third of a shorter life |
+| `ChangesWaiting` | a disruption waits for a [window](changes.md#windows); the message says what, and when it begins |
+| `VersionMismatch` | a pooler runs [another version of Multigres](images.md#versions-of-multigres) than the operator supports |
+| `CollationChanged` | the image sorts text differently than the one that built the indexes |
+| `PasswordIsHash` | a Secret has a hash in the place of a password |
 | `TurndownBlocked` (of a cluster) | something was removed from the spec, and `deletionProtection` keeps it |
 | `BackedUp` | backups are taken as scheduled, and the WAL archive leads from the newest one to the present ([if not](backups.md#when-backedup-is-false)) |
 | `Restored` (of a MultiShard) | the data was restored from a backup |

@@ -12,7 +12,8 @@ use std::sync::OnceLock;
 
 use jsonschema::Validator;
 use multigres_crds::kind::{HasKind, Kind};
-use multigres_crds::with_type;
+use multigres_crds::v1alpha1::VERSION;
+use multigres_crds::{GROUP, with_type};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -159,7 +160,7 @@ fn minimum(bound: f64) -> i64 {
 /// Compiles the schema. None if this fails, which a test excludes.
 fn compile(kind: Kind, strictness: Strictness) -> Option<Validator> {
     let mut schema = definition(kind)?;
-    translate(&mut schema, strictness);
+    translate(&mut schema, strictness, Descriptions::Dropped);
     jsonschema::options()
         .should_validate_formats(true)
         .with_format("date-time", is_date_time)
@@ -167,11 +168,30 @@ fn compile(kind: Kind, strictness: Strictness) -> Option<Validator> {
         .ok()
 }
 
+/// The JSON Schema of a kind, with which editors complete and check manifests.
+pub fn for_editors(kind: Kind) -> Option<Value> {
+    let mut schema = definition(kind)?;
+    translate(&mut schema, Strictness::Offline, Descriptions::Kept);
+    schema["$schema"] = json!("http://json-schema.org/draft-07/schema#");
+    schema["properties"]["apiVersion"]["const"] = json!(format!("{GROUP}/{VERSION}"));
+    schema["properties"]["kind"]["const"] = json!(kind.as_str());
+    schema["required"] = json!(["apiVersion", "kind", "metadata", "spec"]);
+    Some(schema)
+}
+
+/// A validator would keep a copy of each description.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Descriptions {
+    Kept,
+    Dropped,
+}
+
 /// Converts Kubernetes' OpenAPI schema to JSON Schema.
-fn translate(schema: &mut Value, strictness: Strictness) {
+fn translate(schema: &mut Value, strictness: Strictness, descriptions: Descriptions) {
     let Value::Object(schema) = schema else { return };
-    // The validator would keep a copy of each description.
-    schema.remove("description");
+    if descriptions == Descriptions::Dropped {
+        schema.remove("description");
+    }
     let is_true = |schema: &Map<String, Value>, key: &str| schema.get(key) == Some(&Value::Bool(true));
     let mut types: Vec<Value> = schema.remove("type").into_iter().collect();
     if is_true(schema, "x-kubernetes-int-or-string") {
@@ -201,11 +221,11 @@ fn translate(schema: &mut Value, strictness: Strictness) {
         schema.entry("additionalProperties").or_insert(Value::Bool(false));
     }
     if let Some(Value::Object(properties)) = schema.get_mut("properties") {
-        properties.values_mut().for_each(|property| translate(property, strictness));
+        properties.values_mut().for_each(|property| translate(property, strictness, descriptions));
     }
     for nested in ["items", "additionalProperties"] {
         if let Some(nested) = schema.get_mut(nested) {
-            translate(nested, strictness);
+            translate(nested, strictness, descriptions);
         }
     }
 }

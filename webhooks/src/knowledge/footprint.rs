@@ -73,7 +73,7 @@ impl Footprint {
         Self {
             name: part(&cluster.metadata.name),
             topologies: topologies(cluster, &namespace),
-            buckets: buckets(cluster),
+            buckets: buckets(cluster, &namespace),
             age: age(cluster),
             namespace,
         }
@@ -123,7 +123,7 @@ fn topologies(cluster: &MultigresCluster, namespace: &str) -> Vec<UsedTopology> 
     std::iter::once(global).chain(own).collect()
 }
 
-fn buckets(cluster: &MultigresCluster) -> Vec<UsedBucket> {
+fn buckets(cluster: &MultigresCluster, namespace: &str) -> Vec<UsedBucket> {
     let spec = &cluster.spec;
     // With `generateName`, the API server will choose a unique name.
     let Some(name) = cluster.metadata.name.as_deref().filter(|name| !name.is_empty()) else {
@@ -141,8 +141,8 @@ fn buckets(cluster: &MultigresCluster) -> Vec<UsedBucket> {
         let location = configured_backup_location(spec, &template.spec);
         let Some(s3) = location.and_then(|location| location.s3.as_ref()) else { continue };
         let has_backups = has_backups(&template.name);
-        let places = prefixes(s3, name, template).into_iter();
-        let places = places.map(|prefix| HashedKey::of((&s3.endpoint, &s3.bucket, prefix)));
+        let (server, places) = (s3.server(namespace), prefixes(s3, name, template).into_iter());
+        let places = places.map(|prefix| HashedKey::of((&server, &s3.bucket, prefix)));
         buckets.extend(places.map(|place| UsedBucket { database, has_backups, place }));
     }
     buckets

@@ -6,20 +6,19 @@ use std::collections::BTreeSet;
 
 use multigres_crds::resolve::backup_location;
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{Backup, DurabilityPolicy, S3Backup};
+use multigres_crds::v1alpha1::{Backup, DurabilityPolicy, S3Backup, Truth};
 
-use self::bucket::check_bucket;
+use self::bucket::{check_bucket, doubtful_server};
 use crate::document::path::{FieldPath, Path};
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::View;
-use crate::report::{Reason, and_more, quote, shorten};
+use crate::report::{Reason, and_more, quote};
+use crate::rules::postgres_version::may_have_data;
 use crate::rules::volumes::manages_databases;
 
 const BACKUP: Path<'static> = Path::new("spec.backup");
-/// Maximum length of an endpoint in a warning.
-const MAX_ENDPOINT: usize = 32;
 /// What happens after the location has changed, and what the user must do.
 const MOVE_STEPS: [&str; 2] = [
     "instances restart, then a full backup is taken; keep the former location and its keys until BackedUp is True again",
@@ -48,8 +47,13 @@ fn one_place(path: &Path<'_>, backup: &Backup, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// The durability policy cannot change, since Multigres reads it only when a shard is bootstrapped. The location of
-    /// backups can change from `workloadRevision` 6 on.
+    /// An endpoint does not name the bucket too, and a bucket without an endpoint is one of AWS.
+    W40 = { bucket: doubtful_server }
+);
+
+rule!(
+    /// The durability policy cannot change once there may be data, since Multigres reads it only when a shard is
+    /// bootstrapped. The location of backups can then change only from `workloadRevision` 6 on.
     U11 = cluster: bootstrap_stays, child: backups_stay
 );
 
@@ -59,6 +63,9 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let can_move = has(old, Feature::MovableRepository) && has(&cx.new, Feature::MovableRepository);
     let mut moves: Vec<(String, String)> = Vec::new();
     cx.new.each_kept_database(old, |path, database, before| {
+        if !may_have_data(old, &database.template.name) {
+            return;
+        }
         let (new, before) = (&database.template.spec, &before.template.spec);
         let spec = path.field("spec");
         let policy = |policy: Option<DurabilityPolicy>| policy.unwrap_or_default().as_str();
@@ -95,6 +102,7 @@ fn backups_stay(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let (ChildSpec::MultiShard(new), Some(old)) = (cx.new.spec, &cx.old) else { return };
     if let ChildSpec::MultiShard(before) = old.spec
         && old.knows(&BACKUP)
+        && old.initialized != Truth::False
     {
         let can_move =
             before.pods.has(Feature::MovableRepository) && new.pods.has(Feature::MovableRepository);
@@ -114,7 +122,7 @@ fn check_move(
     can_move: bool,
     report: &mut Reporter<'_>,
 ) -> Option<String> {
-    let (new, old) = (ComparedLocation::of(new), ComparedLocation::of(old));
+    let (new, old) = (Location(new.s3.as_ref()), Location(old.s3.as_ref()));
     if new == old {
         return None;
     }
@@ -137,36 +145,20 @@ fn tell_steps(databases: &str, target: &str, report: &mut Reporter<'_>) {
     }
 }
 
-/// The location of backups, with only the parts that restores depend on.
-#[derive(PartialEq)]
-enum ComparedLocation<'a> {
-    Volume,
-    Bucket { bucket: &'a str, region: &'a str, endpoint: Option<&'a str>, prefix: Option<&'a str> },
-}
+/// The location of backups: a bucket, or else a volume.
+struct Location<'a>(Option<&'a S3Backup>);
 
-impl<'a> ComparedLocation<'a> {
-    fn of(backup: &'a Backup) -> Self {
-        match &backup.s3 {
-            None => Self::Volume,
-            Some(s3) => Self::Bucket {
-                bucket: &s3.bucket,
-                region: &s3.region,
-                endpoint: s3.endpoint.as_deref(),
-                prefix: s3.key_prefix.as_deref(),
-            },
-        }
+impl PartialEq for Location<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.zip(other.0).map_or(self.0 == other.0, |(one, other)| one.is_same_place(other))
     }
 }
 
-impl std::fmt::Display for ComparedLocation<'_> {
+impl std::fmt::Display for Location<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Volume => f.write_str("a volume"),
-            Self::Bucket { bucket, region, endpoint, prefix } => {
-                let location = [Some(*bucket), *prefix].into_iter().flatten().collect::<Vec<_>>().join("/");
-                write!(f, "{} in {}", quote(&location), quote(endpoint.unwrap_or(region)))
-            }
-        }
+        let Some(s3) = self.0 else { return f.write_str("a volume") };
+        let parts: Vec<&str> = [Some(&*s3.bucket), s3.key_prefix.as_deref()].into_iter().flatten().collect();
+        write!(f, "{} in {}", quote(&parts.join("/")), quote(s3.endpoint.as_ref().unwrap_or(&s3.region)))
     }
 }
 
@@ -190,7 +182,7 @@ enum Protection {
 fn own_endpoints(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let before = cx.old.as_ref().map(endpoints).unwrap_or_default();
     for &(endpoint, protection) in endpoints(&cx.new).difference(&before) {
-        let name = quote(&shorten(endpoint, MAX_ENDPOINT));
+        let name = quote(endpoint);
         report.warn(match protection {
             Protection::Unencrypted => {
                 format!("backups go to {name} unencrypted, which needs pgBackRest 2.58 or later")
@@ -252,7 +244,7 @@ mod tests {
     use crate::testing::{Edit, SHORT, edit, edited, small, volume};
 
     fn s3(field: &str, value: Value) -> Value {
-        let mut backup = json!({"s3": {"bucket": "b", "region": "r"}});
+        let mut backup = json!({"s3": {"bucket": "abc", "region": "eu-west-1"}});
         backup["s3"][field] = value;
         backup
     }
@@ -280,7 +272,9 @@ mod tests {
                 (shared(json!({})), &[]),
                 (own(json!({})), &["Required spec.databases.templates[0].spec.backup"]),
                 (
-                    shared(json!({"filesystem": filesystem(), "s3": {"bucket": "b", "region": "r"}})),
+                    shared(
+                        json!({"filesystem": filesystem(), "s3": {"bucket": "abc", "region": "eu-west-1"}}),
+                    ),
                     &["Forbidden spec.backup.s3"],
                 ),
                 (shared(s3("bucket", json!(""))), &["Required spec.backup.s3.bucket"]),
@@ -294,7 +288,7 @@ mod tests {
                 (shared(s3("keyPrefix", json!("a/../b"))), prefix),
                 (shared(s3("keyPrefix", json!("a b"))), prefix),
                 (shared(s3("keyPrefix", json!("a\n"))), prefix),
-                (shared(s3("bucket", json!("my-bucket.x1"))), &[]),
+                (shared(s3("bucket", json!("my-bucket-x1"))), &[]),
                 (shared(s3("bucket", json!("Field_Backups\n"))), &["Invalid spec.backup.s3.bucket"]),
                 (shared(s3("bucket", json!("a..b"))), &["Invalid spec.backup.s3.bucket"]),
                 (shared(s3("bucket", json!("-a"))), &["Invalid spec.backup.s3.bucket"]),
@@ -319,8 +313,6 @@ mod tests {
             )
         };
         let (first, second) = (unverified("https://s3.example.com"), unverified("s3.example.org:9000"));
-        let long = unverified("https://a-very-long-name.exampl…");
-        assert!(long.chars().count() <= Report::MAX_WARNING);
         let open = "backups go to \"http://s3:9000\" unencrypted, which needs pgBackRest 2.58 or later";
         create(
             "W27",
@@ -329,7 +321,6 @@ mod tests {
                 (shared(s3("keyPrefix", json!("a"))), &[]),
                 (shared(at("https://s3.example.com")), &[&first]),
                 (shared(at("http://s3:9000")), &[open]),
-                (shared(at("https://a-very-long-name.example.com:9000")), &[&long]),
                 (
                     [shared(at("https://s3.example.com")), own(at("s3.example.org:9000"))].concat(),
                     &[&first, &second],
@@ -351,6 +342,7 @@ mod tests {
     fn settings_used_at_initialization_cannot_change() {
         let policy = |policy: &str| vec![edit(SHORT, "/spec/durabilityPolicy", json!(policy))];
         let unmanaged = || vec![edit("/spec/databases", "/managed", json!(false))];
+        let no_data = || edit("", "/status", json!({"databases": {"short": {"initialized": "False"}}}));
         let path = "spec.databases.templates[0].spec";
         let volume = || json!({"filesystem": {"volumeClaimTemplate": volume("10Gi")}});
         update(
@@ -371,6 +363,16 @@ mod tests {
                 (
                     shared(s3("keyPrefix", json!("a"))),
                     vec![edit("/spec/backup", "/s3/credentialsSecretRef", json!({"name": "s"}))],
+                    &[],
+                ),
+                (
+                    shared(s3("endpoint", json!("https://S3.x:443"))),
+                    shared(s3("endpoint", json!("s3.x"))),
+                    &[],
+                ),
+                (
+                    vec![no_data()],
+                    [policy("MULTI_CELL_AT_LEAST_2"), own(s3("keyPrefix", json!("a")))].concat(),
                     &[],
                 ),
                 // The same location at another place of the spec.
@@ -406,8 +408,8 @@ mod tests {
         };
         assert!(MOVE_STEPS.iter().all(|step| step.len() <= Report::MAX_WARNING));
         for (before, edits, target) in [
-            (revision(6), bucket("a"), Some("\"b/a\" in \"r\"")),
-            ([revision(6), bucket("a")].concat(), bucket("c"), Some("\"b/c\" in \"r\"")),
+            (revision(6), bucket("a"), Some("\"abc/a\" in \"eu-west-1\"")),
+            ([revision(6), bucket("a")].concat(), bucket("c"), Some("\"abc/c\" in \"eu-west-1\"")),
             ([revision(6), bucket("a")].concat(), own(json!(null)), Some("a volume")),
             (revision(5), [revision(6), bucket("a")].concat(), None),
             (revision(6), [revision(5), bucket("a")].concat(), None),

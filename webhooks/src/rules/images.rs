@@ -1,5 +1,6 @@
 //! Rules for images: valid references, and images that will not work.
 
+mod postgres;
 mod program;
 mod reference;
 
@@ -13,16 +14,13 @@ use crate::document::path::{FieldPath, Path};
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{Database, View};
-use crate::report::{Reason, quote, shorten};
+use crate::report::{Reason, quote};
+pub(super) use postgres::PostgresImage;
 pub(super) use program::Program;
 pub(super) use reference::Reference;
 
 /// The supported major versions of PostgreSQL.
 const POSTGRES_MAJORS: RangeInclusive<u32> = 15..=17;
-/// Maximum length of an image in a warning.
-const MAX_IMAGE: usize = 48;
-/// Maximum length of an image in a warning that also names its field.
-const MAX_IMAGE_WITH_FIELD: usize = 35;
 
 rule!(
     /// An image is a reference that container runtimes accept.
@@ -55,8 +53,7 @@ rule!(
 fn floating_tag(path: &Path<'_>, image: &str, report: &mut Reporter<'_>) {
     let reference = Reference::split(image);
     if reference.is_floating() && reference.is_legal() {
-        let image = quote(&shorten(image, MAX_IMAGE));
-        report.warn_once(path, format!("image {image} has no fixed version; pin one"));
+        report.warn_once(path, format!("image {} has no fixed version; pin one", quote(image)));
     }
 }
 
@@ -67,7 +64,7 @@ rule!(
 
 fn missing_programs(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let mut tell = |image: &str, problem: &str, path: FieldPath| {
-        report.warn_once(path, format!("image {} {problem}", quote(&shorten(image, MAX_IMAGE_WITH_FIELD))));
+        report.warn_once(path, format!("image {} {problem}", quote(image)));
     };
     for (image, (database, pool)) in used_by_pools(&cx.new, postgres_image) {
         if lacks_postgres(image) {
@@ -106,13 +103,12 @@ fn unsupported_versions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 fn other_major(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    for (image, (database, _)) in used_by_pools(&cx.new, postgres_image) {
-        let reference = Reference::split(image);
-        let major = reference.postgres_major();
-        if let Some(major) = major.filter(|major| !POSTGRES_MAJORS.contains(major) && reference.is_legal()) {
+    for (image, (database, _)) in used_by_pools(&cx.new, PostgresImage::of) {
+        let is_legal = || Reference::split(image.name).is_legal();
+        if let Some(major) = image.major().filter(|major| !POSTGRES_MAJORS.contains(major) && is_legal()) {
             report.warn(format!(
                 "image {} is PostgreSQL {major}; Multigres needs {} to {} ({})",
-                quote(&shorten(image, MAX_IMAGE)),
+                quote(image.name),
                 POSTGRES_MAJORS.start(),
                 POSTGRES_MAJORS.end(),
                 quote(&database.template.name)
@@ -131,7 +127,7 @@ fn old_etcd(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     for image in images {
         let reference = Reference::split(image);
         if reference.etcd_version().is_some_and(lacks_livez) && reference.is_legal() {
-            let image = quote(&shorten(image, MAX_IMAGE));
+            let image = quote(image);
             report
                 .warn(format!("image {image} lacks /livez: etcd is restarted forever; use 3.5.11 or later"));
         }

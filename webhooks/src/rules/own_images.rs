@@ -4,11 +4,8 @@ use multigres_crds::resolve::{pgctld_image, postgres_image};
 
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
-use crate::report::{quote, shorten};
-use crate::rules::images::{Reference, used_by_pools};
-
-/// Maximum length of an image in a warning.
-const MAX_IMAGE: usize = 48;
+use crate::report::quote;
+use crate::rules::images::{PostgresImage, Reference, used_by_pools};
 
 rule!(
     /// A PostgreSQL image needs pgctld and pgBackRest: its own, or those of `images.pgctld`, which run only on Debian.
@@ -42,16 +39,18 @@ impl Images<'_> {
         let is_brought = self.pgctld.is_some();
         let image = self.pgctld.unwrap_or(self.postgres);
         let reference = Reference::split(image);
-        let lacks = |programs: &str| {
-            format!("{} lacks {programs}: set databases.images.pgctld", quote(&shorten(image, MAX_IMAGE)))
-        };
-        let problem = if reference.is_stock_postgres() {
+        let lacks =
+            |programs: &str| format!("{} lacks {programs}: set databases.images.pgctld", quote(image));
+        let is_stock = is_brought || reference.is_stock_postgres();
+        let problem = if is_stock && PostgresImage::named(self.postgres).is_not_debian() {
+            Some(format!(
+                "{} is not based on Debian: pods will not start; use one that is",
+                quote(self.postgres)
+            ))
+        } else if reference.is_stock_postgres() {
             Some(lacks("pgctld and pgBackRest"))
         } else if is_brought && reference.is_copy_of("multigres") {
             Some(lacks("pgctld"))
-        } else if is_brought && self.postgres.contains("alpine") {
-            let image = quote(&shorten(self.postgres, MAX_IMAGE));
-            Some(format!("{image} is not based on Debian: pods will not start; use one that is"))
         } else {
             None
         };
@@ -115,6 +114,12 @@ mod tests {
                     shared("postgres:17-alpine", pgctld),
                     &[
                         "image \"postgres:17-alpine\" is not based on Debian: pods will not start; use one that is (\"short\")",
+                    ],
+                ),
+                (
+                    shared("timescale/timescaledb:pg17", pgctld),
+                    &[
+                        "image \"timescale/timescaledb:pg17\" is not based on Debian: pods will not start; use one that is (\"short\")",
                     ],
                 ),
                 // The image has its own pgctld.

@@ -2,11 +2,14 @@
 
 use std::borrow::Cow;
 
+use multigres_crds::parameter::find;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::resolve::{MAX_CONNECTIONS, MAX_LOCKS, TableGroupSource, parameters, sizing};
-use multigres_crds::v1alpha1::{PostgresqlSettings, Sizing, StringMap};
+use multigres_crds::resolve::{
+    MAX_CONNECTIONS, MAX_LOCKS, TableGroupSource, default_values, parameters, sizing,
+};
+use multigres_crds::v1alpha1::{Sizing, StringMap};
 
-use crate::document::path::FieldPath;
+use crate::document::path::{FieldPath, Path};
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
@@ -36,6 +39,8 @@ struct ShardSizes<'a> {
     buffers: Option<FieldPath>,
     /// The smallest memory limit of PostgreSQL.
     memory: Option<Amount<'a>>,
+    /// Its smallest memory request.
+    request: Option<Amount<'a>>,
     /// The smallest volume.
     storage: Option<Amount<'a>>,
 }
@@ -46,8 +51,8 @@ type Amount<'a> = (f64, &'a Quantity);
 impl ShardSizes<'_> {
     /// The value of a parameter in mebibytes. `default` is the value that Multigres sets.
     fn size(&self, name: &str, default: f64) -> f64 {
-        let written = self.parameters.get(name);
-        written.and_then(|value| Server::of(None).parameter(name)?.mebibytes(value)).unwrap_or(default)
+        let written = find(&self.parameters, name);
+        written.and_then(|(_, value)| Server::of(None).parameter(name)?.mebibytes(value)).unwrap_or(default)
     }
 }
 
@@ -69,23 +74,28 @@ fn each_shard(cx: &ClusterContext<'_>, mut check: impl FnMut(&ShardSizes<'_>)) {
         if [own, shared].into_iter().flatten().all(|settings| settings.parameters.is_empty()) {
             return;
         }
-        let sets = |settings: &PostgresqlSettings| settings.parameters.contains_key(SHARED_BUFFERS);
-        let buffers = if own.is_some_and(sets) {
-            Some(FieldPath::from(&path.field("spec.postgresql.parameters").key(SHARED_BUFFERS)))
-        } else {
-            shared.is_some_and(sets).then(|| FieldPath::from(&SHARED.key(SHARED_BUFFERS)))
-        };
+        let buffers =
+            own.and_then(|own| buffers_in(&path.field("spec.postgresql.parameters"), &own.parameters));
+        let buffers = buffers.or_else(|| buffers_in(&SHARED, &shared?.parameters));
+        let default = default_values::postgres_resources();
         for group in &database.groups {
-            let limits = group.pools.iter().filter_map(|pool| pool.fields.postgres.resources);
+            let resources = group.pools.iter().map(|pool| pool.fields.postgres.resources.unwrap_or(&default));
+            let limits = resources.clone();
             check(&ShardSizes {
                 name: table_group(&database.template.name, group.name),
                 parameters: Cow::Owned(parameters(spec, template, group)),
                 buffers: buffers.clone(),
                 memory: smallest(limits.filter_map(|resources| resources.limits.get("memory"))),
+                request: smallest(resources.filter_map(|resources| resources.requests.get("memory"))),
                 storage: smallest_volume(group),
             });
         }
     });
+}
+
+/// Path of the shared buffers, if these parameters set them.
+fn buffers_in(path: &Path<'_>, parameters: &StringMap) -> Option<FieldPath> {
+    find(parameters, SHARED_BUFFERS).map(|(name, _)| FieldPath::from(&path.key(name)))
 }
 
 fn smallest_volume<'a>(group: &TableGroupSource<'a>) -> Option<Amount<'a>> {
@@ -100,18 +110,19 @@ fn of_child(cx: &ChildContext<'_>, check: impl FnOnce(&ShardSizes<'_>)) {
     }
     let limits = shard.pools.iter().filter_map(|pool| pool.postgres.resources.limits.get("memory"));
     let claims = shard.pools.iter().map(|pool| &pool.data_volume_claim_template);
-    let buffers = || FieldPath::from(&OF_SHARD.key(SHARED_BUFFERS));
+    let requests = shard.pools.iter().filter_map(|pool| pool.postgres.resources.requests.get("memory"));
     check(&ShardSizes {
         name: table_group(&shard.database, &shard.table_group),
         parameters: Cow::Borrowed(&shard.parameters),
-        buffers: shard.parameters.contains_key(SHARED_BUFFERS).then(buffers),
+        buffers: buffers_in(&OF_SHARD, &shard.parameters),
         memory: smallest(limits),
+        request: smallest(requests),
         storage: smallest(claims.filter_map(|claim| claim.resources.requests.storage.as_ref())),
     });
 }
 
 rule!(
-    /// The shared buffers of PostgreSQL fit into its memory limit. So should everything that all connections may need together.
+    /// The shared buffers of PostgreSQL fit into its memory limit. So should everything that all connections may need together, and the buffers should fit into the request.
     P05 = cluster: memory, child: memory_of_shard
 );
 
@@ -124,8 +135,18 @@ fn memory_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
 }
 
 fn check_memory(shard: &ShardSizes<'_>, report: &mut Reporter<'_>) {
-    let Some((limit, written)) = shard.memory else { return };
     let buffers = shard.size(SHARED_BUFFERS, 64.0);
+    let exceed = |(memory, _): &Amount<'_>| buffers > *memory;
+    if let Some((path, (_, request))) = shard.buffers.as_ref().zip(shard.request.filter(exceed))
+        && !shard.memory.as_ref().is_some_and(exceed)
+    {
+        let message = format!(
+            "{}: shared_buffers are {buffers}MB, but PostgreSQL requests {}: lower them, or request more",
+            shard.name, request.0
+        );
+        report.warn_of(path, message);
+    }
+    let Some((limit, written)) = shard.memory else { return };
     if let Some(path) = shard.buffers.clone().filter(|_| buffers > limit) {
         let message = format!(
             "{buffers}MB are more than the memory limit {} of PostgreSQL; use a quarter of the limit, or raise it",
@@ -254,7 +275,13 @@ mod tests {
                 (with(&json!({}), "1Gi"), &[]),
                 (with(&json!({"shared_buffers": "512MB"}), "1Gi"), &[]),
                 (with(&json!({"shared_buffers": "2GB"}), "1Gi"), &[&format!("Invalid {path}")]),
-                (with(&json!({"shared_buffers": "2GB"}), "1m"), &[]),
+                // Another rule refuses this limit.
+                (
+                    with(&json!({"shared_buffers": "2GB"}), "1m"),
+                    &[
+                        "\"short/default\": shared_buffers are 2048MB, but PostgreSQL requests 512Mi: lower them, or request more",
+                    ],
+                ),
                 (
                     with(&json!({"work_mem": "64MB"}), "1Gi"),
                     &[
@@ -281,7 +308,9 @@ mod tests {
                 ),
                 (
                     vec![edit(SHORT, "/spec/postgresql", json!({"parameters": {"shared_buffers": "1TB"}}))],
-                    &[],
+                    &[
+                        "\"short/default\": shared_buffers are 1048576MB, but PostgreSQL requests 512Mi: lower them, or request more",
+                    ],
                 ),
             ],
         );

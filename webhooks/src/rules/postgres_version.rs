@@ -1,10 +1,8 @@
 //! Rules for the PostgreSQL versions of a shard, and for the one that its data was created with.
 
-use std::borrow::Cow;
 use std::collections::BTreeSet;
-use std::iter;
 
-use multigres_crds::resolve::{PoolSource, postgres_image};
+use multigres_crds::resolve::PoolSource;
 use multigres_crds::v1alpha1::{ShardPool, Truth};
 
 use crate::document::path::{FieldPath, Path};
@@ -13,18 +11,27 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::{Database, View};
 use crate::report::{Reason, quote};
-use crate::rules::images::{Program, Reference};
+use crate::rules::images::{PostgresImage, Program};
 use crate::rules::volumes::manages_databases;
-
-/// Maximum length of an image in a warning.
-const MAX_IMAGE: usize = 32;
 
 rule!(
     /// PostgreSQL keeps its major version while data may exist, since another major version cannot read it.
     U07 = cluster: major_stays, child: major_of_shard_stays
 );
 
+/// A check of a pool's image, with its path, the old image and the new one.
+pub(super) type ImageCheck = fn(FieldPath, PostgresImage<'_>, PostgresImage<'_>, &mut Reporter<'_>);
+
 fn major_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    each_changed_image(cx, report, compare);
+}
+
+fn major_of_shard_stays(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
+    each_changed_image_of_shard(cx, report, compare);
+}
+
+/// Checks each image that changes in a pool that may have data.
+pub(super) fn each_changed_image(cx: &ClusterContext<'_>, report: &mut Reporter<'_>, check: ImageCheck) {
     let managed = manages_databases(&cx.new);
     let Some(old) = cx.old.as_ref().filter(|old| managed && manages_databases(old)) else { return };
     let mut told = BTreeSet::new();
@@ -42,20 +49,20 @@ fn major_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             let was = before.group(group.name).and_then(|group| group.pools.iter().find(same));
             let Some(was) = was.map(|pool| image(old, before, pool)) else { continue };
             let is = image(&cx.new, database, pool);
-            if is == was {
+            if is.name == was.name {
                 continue;
             }
             let written = Program::Postgres.image_path(database, pool);
             if told.insert((is, was, written.to_string())) && old.unknown().is_empty() {
-                compare(written, was, is, report);
+                check(written, was, is, report);
             }
         }
     });
 }
 
 /// The PostgreSQL image of a pool.
-fn image<'a>(view: &View<'a>, database: &Database<'a>, pool: &PoolSource<'a>) -> &'a str {
-    postgres_image(view.spec(), &database.template.spec, pool)
+fn image<'a>(view: &View<'a>, database: &Database<'a>, pool: &PoolSource<'a>) -> PostgresImage<'a> {
+    PostgresImage::of(view.spec(), &database.template.spec, pool)
 }
 
 /// True if the database may have data. Only the status can exclude this, because volumes exist before the data, and
@@ -65,38 +72,30 @@ pub(super) fn may_have_data(old: &View<'_>, database: &str) -> bool {
     said.is_none_or(|status| status.initialized != Truth::False)
 }
 
-/// The major version of PostgreSQL, if an image shows it.
-fn major(image: &str) -> Option<u32> {
-    Reference::parse(image).and_then(|reference| reference.postgres_major())
-}
-
-fn compare(path: FieldPath, was: &str, is: &str, report: &mut Reporter<'_>) {
-    match (major(was), major(is)) {
+fn compare(path: FieldPath, was: PostgresImage<'_>, is: PostgresImage<'_>, report: &mut Reporter<'_>) {
+    match (was.major(), is.major()) {
         (Some(old), Some(new)) if old != new => {
             let message = format!(
                 "{} is PostgreSQL {new}, which cannot read the data of {old}; keep an image of {old}, or create a new database and move the data there",
-                quote(is)
+                quote(is.name)
             );
-            report.error(path, Reason::Forbidden, is, message);
+            report.error(path, Reason::Forbidden, is.name, message);
         }
         (Some(_), Some(_)) => {}
         _ => report.warn(format!(
             "check that PostgreSQL's major version stays: {} → {}",
-            quote(&end_of(was)),
-            quote(&end_of(is))
+            quote(was.name),
+            quote(is.name)
         )),
     }
 }
 
-/// Shortens an image reference by removing its beginning, since its tag is at the end.
-fn end_of(image: &str) -> Cow<'_, str> {
-    match image.chars().count().checked_sub(MAX_IMAGE) {
-        None | Some(0) => image.into(),
-        Some(excess) => iter::once('…').chain(image.chars().skip(excess + 1)).collect(),
-    }
-}
-
-fn major_of_shard_stays(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
+/// The same for a standalone shard.
+pub(super) fn each_changed_image_of_shard(
+    cx: &ChildContext<'_>,
+    report: &mut Reporter<'_>,
+    check: ImageCheck,
+) {
     let (ChildSpec::MultiShard(new), Some(old)) = (cx.new.spec, &cx.old) else { return };
     let ChildSpec::MultiShard(before) = old.spec else { return };
     if old.initialized == Truth::False {
@@ -108,7 +107,8 @@ fn major_of_shard_stays(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
         let Some(before) = before.pools.iter().find(same) else { continue };
         if pool.postgres.image != before.postgres.image {
             let path = FieldPath::from(&list.item(index, &pool.name).field("postgres.image"));
-            compare(path, &before.postgres.image, &pool.postgres.image, report);
+            let [was, is] = [before, pool].map(|pool| PostgresImage::named(&pool.postgres.image));
+            check(path, was, is, report);
         }
     }
 }
@@ -137,8 +137,9 @@ fn one_major(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 
 fn one_major_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let ChildSpec::MultiShard(shard) = cx.new.spec else { return };
-    let list = Path::new("spec.pools");
-    for Differing { index, image, first } in differing(shard.pools.iter().map(|pool| &*pool.postgres.image)) {
+    let (list, images) =
+        (Path::new("spec.pools"), shard.pools.iter().map(|pool| PostgresImage::named(&pool.postgres.image)));
+    for Differing { index, image, first } in differing(images) {
         let path = FieldPath::from(&list.item(index, &shard.pools[index].name).field("postgres.image"));
         refuse(path, image, first, report);
     }
@@ -153,16 +154,16 @@ struct Differing<'a> {
 }
 
 /// Compares the images of a shard's pools, as far as they show their version.
-fn differing<'a>(images: impl Iterator<Item = &'a str>) -> impl Iterator<Item = Differing<'a>> {
+fn differing<'a>(images: impl Iterator<Item = PostgresImage<'a>>) -> impl Iterator<Item = Differing<'a>> {
     // Most pools have the same image as the one before.
     let (mut first, mut last) = (None, ("", None));
     images.enumerate().filter_map(move |(index, image)| {
-        if last.0 != image {
-            last = (image, major(image));
+        if last.0 != image.name {
+            last = (image.name, image.major());
         }
         let major = last.1?;
-        let (expected, first) = *first.get_or_insert((major, image));
-        (major != expected).then_some(Differing { index, image, first })
+        let (expected, first) = *first.get_or_insert((major, image.name));
+        (major != expected).then_some(Differing { index, image: image.name, first })
     })
 }
 
@@ -197,6 +198,9 @@ mod tests {
         let unclear: &[&str] =
             &["check that PostgreSQL's major version stays: \"a/pg:17\" → \"postgres:17\""];
         let path = "spec.databases.templates[0].spec.pools[0].primary.postgres.image";
+        let stated = |image: &str, major: i32| {
+            vec![edit("/spec/databases", "/images", json!({"postgres": image, "postgresMajor": major}))]
+        };
         update(
             "U07",
             &[
@@ -208,11 +212,17 @@ mod tests {
                 ),
                 (shared("a/pg:17"), shared("postgres:17"), unclear),
                 (
-                    shared("registry.example.com/databases/team/pg:17"),
-                    shared("registry.example.com/databases/team/pg:18"),
-                    &["check that PostgreSQL's major version stays: \"…xample.com/databases/team/pg:17\" → \
-                         \"…xample.com/databases/team/pg:18\""],
+                    shared("pgvector/pgvector:pg16"),
+                    shared("postgis/postgis:17-3.5"),
+                    &["Forbidden spec.databases.images.postgres"],
                 ),
+                (stated("a/postgres:1.4", 16), stated("a/postgres:2.0", 16), &[]),
+                (
+                    stated("a/postgres:1.4", 16),
+                    stated("a/postgres:2.0", 17),
+                    &["Forbidden spec.databases.images.postgres"],
+                ),
+                (stated("a/postgres:1.4", 16), stated("a/postgres:1.4", 17), &[]),
                 (primary("postgres:16"), primary("postgres:17"), &[&format!("Forbidden {path}")]),
                 // The image changes through inheritance or a default.
                 (
@@ -225,13 +235,8 @@ mod tests {
                     vec![edit(SHORT, "/spec/pools/0/replica/postgres", json!({"image": "postgres:15"}))],
                     &["Forbidden spec.databases.templates[0].spec.pools[0].replica.postgres.image"],
                 ),
-                (
-                    vec![],
-                    shared("postgres:17"),
-                    &[
-                        "check that PostgreSQL's major version stays: \"ghcr.io/multigres/pgctld:v0.1.0\" → \"postgres:17\"",
-                    ],
-                ),
+                (vec![], shared("postgres:17"), &[]),
+                (vec![], shared("postgres:16"), &["Forbidden spec.databases.images.postgres"]),
                 // The same image at another place is not a change, and a new pool has no data.
                 (
                     shared("postgres:16"),
@@ -265,9 +270,9 @@ mod tests {
                 (shared("postgres:17"), &[]),
                 ([shared("postgres:17.1"), primary("a/my-postgres:17-bookworm")].concat(), &[]),
                 // The other image does not show its version.
-                (primary("postgres:16"), &[]),
+                ([shared("a/b:1"), primary("postgres:16")].concat(), &[]),
                 (
-                    [primary("postgres:16"), replica("postgres:17")].concat(),
+                    [shared("postgres:16"), primary("postgres:16"), replica("postgres:17")].concat(),
                     &["Forbidden spec.databases.templates[0].spec.pools[0].replica.postgres.image"],
                 ),
                 (
@@ -329,7 +334,7 @@ mod tests {
                     "cluster": "c", "database": "app", "tableGroup": "default", "shard": "0-inf",
                     "globalTopology": {"address": "e:1", "rootPath": "/m"},
                     "password": {"secretKeyRef": {"name": "p", "key": "k"}},
-                    "backup": {"s3": {"bucket": "b", "region": "r"}}, "pools": [pool],
+                    "backup": {"s3": {"bucket": "b", "region": "us-east-1"}}, "pools": [pool],
                 },
                 "status": status,
             });

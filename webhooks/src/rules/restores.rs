@@ -1,5 +1,6 @@
 //! Rules for databases that are created from a backup.
 
+mod libraries;
 mod range;
 mod shards;
 #[cfg(test)]
@@ -9,12 +10,13 @@ use std::ptr;
 use std::sync::Arc;
 
 use multigres_crds::names;
-use multigres_crds::resolve::{backup_location, key_ranges, postgres_image, table_groups};
+use multigres_crds::resolve::{backup_location, key_ranges, table_groups};
 use multigres_crds::v1alpha1::{
     BackupStatus, DatabaseTemplate, MultigresBackup, MultigresCluster, RestoreFrom, RestoreTarget, S3Backup,
     ShardBackup,
 };
 
+pub(crate) use self::libraries::W41;
 use self::range::{Unreachable, begin_of, last_moment, offers_nothing, position, unreachable};
 use crate::document::path::Path;
 use crate::engine::findings::Reporter;
@@ -22,7 +24,7 @@ use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{Database, View};
 use crate::knowledge::lookup::Known;
 use crate::report::{Reason, quote};
-use crate::rules::images::Reference;
+use crate::rules::images::PostgresImage;
 use crate::rules::names::problem_with_database;
 use crate::rules::postgres_version::may_have_data;
 use crate::rules::requested_backups::{Missing, missing};
@@ -241,15 +243,17 @@ fn repositories_are_apart(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             report.error(&path.field("repository.claim"), Reason::Forbidden, &claim.name, message);
         }
         let Some((theirs, ours)) = repository.s3.as_ref().zip(location.s3.as_ref()) else { return };
+        let namespace = cx.new.identity().0;
+        let is_same_server = theirs.server(namespace) == ours.server(namespace);
         let (theirs, ours) = (place(theirs, restore.source), place(ours, (own, name)));
-        if overlap(&theirs, &ours) {
+        if is_same_server && overlap(&theirs, &ours) {
             let message = format!(
                 "{} holds the backups to restore, and the new database would store its own in {}; give the new database \
                  another name, or a backup.s3 with another keyPrefix",
-                quote(&theirs.1),
-                quote(&ours.1)
+                quote(&theirs),
+                quote(&ours)
             );
-            report.error(&path.field("repository.s3"), Reason::Forbidden, &theirs.1, message);
+            report.error(&path.field("repository.s3"), Reason::Forbidden, &theirs, message);
         }
     });
 }
@@ -264,17 +268,17 @@ fn is_own_volume(database: &Database<'_>, cluster: &str, claim: &str) -> bool {
     })
 }
 
-/// Server and path of a database's backups.
-fn place<'a>(s3: &'a S3Backup, (cluster, database): (&str, &str)) -> (Option<&'a str>, String) {
-    (s3.endpoint.as_deref(), format!("{}/{}", s3.bucket, s3.prefix(cluster, database)))
+/// Path of a database's backups on their server.
+fn place(s3: &S3Backup, (cluster, database): (&str, &str)) -> String {
+    format!("{}/{}", s3.bucket, s3.prefix(cluster, database))
 }
 
-/// True if both locations are equal, or if one contains the other.
-fn overlap(one: &(Option<&str>, String), other: &(Option<&str>, String)) -> bool {
+/// True if both paths are equal, or if one contains the other.
+fn overlap(one: &str, other: &str) -> bool {
     let within = |inner: &str, outer: &str| {
         inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };
-    one.0 == other.0 && (within(&one.1, &other.1) || within(&other.1, &one.1))
+    within(one, other) || within(other, one)
 }
 
 rule!(
@@ -398,21 +402,20 @@ fn major_is_the_same(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let Some((template, cluster)) = restore.template().zip(restore.cluster.as_ref()) else { return };
         let source = table_groups(&template.spec);
         let Some(theirs) = source.iter().flat_map(|group| &group.pools).next() else { return };
-        let theirs = postgres_image(&cluster.spec, &template.spec, theirs);
-        let major = |image| Reference::parse(image).and_then(|reference| reference.postgres_major());
+        let theirs = PostgresImage::of(&cluster.spec, &template.spec, theirs);
         let spec = &restore.database.template.spec;
         let pools = restore.database.groups.iter().flat_map(|group| &group.pools);
         let ours = pools
-            .map(|pool| postgres_image(cx.new.spec(), spec, pool))
-            .find(|ours| major(theirs).zip(major(ours)).is_some_and(|(theirs, ours)| theirs != ours));
+            .map(|pool| PostgresImage::of(cx.new.spec(), spec, pool))
+            .find(|ours| theirs.major().zip(ours.major()).is_some_and(|(theirs, ours)| theirs != ours));
         if let Some(ours) = ours {
             let message = format!(
                 "{} runs {}, whose data {} cannot read; use an image of the same major version",
                 restore.name(),
-                quote(theirs),
-                quote(ours)
+                quote(theirs.name),
+                quote(ours.name)
             );
-            report.error(path, Reason::Forbidden, ours, message);
+            report.error(path, Reason::Forbidden, ours.name, message);
         }
     });
 }

@@ -55,7 +55,7 @@ fn legal_times(path: &Path<'_>, backup: &Backup, report: &mut Reporter<'_>) {
     }
 }
 
-fn legal_time(path: &Path<'_>, cron: &str, zone: Option<&str>, report: &mut Reporter<'_>) {
+pub(super) fn legal_time(path: &Path<'_>, cron: &str, zone: Option<&str>, report: &mut Reporter<'_>) {
     // Most clusters have the default, and parsing takes a twentieth of a small review.
     if cron != BACKUP_CRON
         && let Err(problem) = Schedule::parse(cron, None)
@@ -317,7 +317,7 @@ fn short_history(schedules: &[BackupSchedule], retention: BackupRetention) -> Op
 }
 
 /// True if a cron expression has a fixed minute and hour, and so at most one run a day.
-fn is_daily(cron: &str) -> bool {
+pub(super) fn is_daily(cron: &str) -> bool {
     let mut fields = cron.split_whitespace();
     let mut is_number = || fields.next().is_some_and(|field| field.bytes().all(|c| c.is_ascii_digit()));
     is_number() && is_number()

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use multigres_crds::parameter::{find, integer};
 use multigres_crds::resolve::{LIMITS, Limit};
 use multigres_crds::v1alpha1::{PostgresqlSettings, StringMap, Truth};
 
@@ -35,7 +36,7 @@ fn limits_rise(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         for limit in LIMITS {
             let was = limit.of(old.spec(), &before.template.spec);
             let is = limit.of(cx.new.spec(), &database.template.spec);
-            let sets = |settings: &PostgresqlSettings| settings.parameters.contains_key(limit.name);
+            let sets = |settings: &PostgresqlSettings| find(&settings.parameters, limit.name).is_some();
             let written = [own, shared].into_iter().flatten().find(|settings| sets(settings));
             if written.is_some_and(|settings| is_unreadable(limit, &settings.parameters)) {
                 continue;
@@ -62,7 +63,7 @@ fn limits_of_shard_rise(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
 
 /// True for a value that is not a number, which another rule reports.
 fn is_unreadable(limit: Limit, parameters: &StringMap) -> bool {
-    parameters.get(limit.name).is_some_and(|value| value.parse::<i32>().is_err())
+    find(parameters, limit.name).is_some_and(|(_, value)| integer(value).is_none())
 }
 
 fn compare(parameters: &Path<'_>, limit: Limit, (was, is): (i32, i32), report: &mut Reporter<'_>) {

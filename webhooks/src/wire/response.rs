@@ -142,18 +142,19 @@ fn timeout(Subject { kind, name }: &Subject) -> String {
 
 /// The first warnings, and the number of the others.
 fn listed(warnings: &[String]) -> Vec<String> {
-    let most = if warnings.len() > Report::MAX_WARNINGS { Report::MAX_WARNINGS - 1 } else { warnings.len() };
-    let more = warnings.len() - most;
-    let rest = (more > 0).then(|| format!("and {more} more warnings"));
-    warnings.iter().take(most).map(|warning| fit(warning)).chain(rest).collect()
+    let mut lines: Vec<String> = warnings.iter().flat_map(|warning| lines(warning)).collect();
+    if lines.len() > Report::MAX_WARNINGS {
+        let more = lines.drain(Report::MAX_WARNINGS - 1..).count();
+        lines.push(format!("and {more} more warnings"));
+    }
+    lines
 }
 
-/// Shortens a warning, because API servers truncate long ones. kubectl itself adds `Warning:`.
-fn fit(warning: &str) -> String {
-    let text = warning.trim_start_matches("Warning:").trim();
+/// Wraps a warning, because API servers truncate long ones. kubectl itself adds `Warning:`.
+fn lines(warning: &str) -> Vec<String> {
+    let text = warning.trim_start_matches("Warning:");
     let is_printable = text.bytes().all(|c| matches!(c, b' '..=b'~'));
-    let text = if is_printable { Cow::from(text) } else { text.replace(char::is_control, " ").into() };
-    report::fit(&text, Report::MAX_WARNING).into_owned()
+    report::wrap(&if is_printable { Cow::from(text) } else { text.replace(char::is_control, " ").into() })
 }
 
 #[cfg(test)]
@@ -268,7 +269,7 @@ mod tests {
             (&"é".repeat(120), "é".repeat(120)),
             (&"é".repeat(121), "é".repeat(119) + "…"),
         ] {
-            assert_eq!(fit(warning), fitted);
+            assert_eq!(lines(warning), [fitted]);
         }
         let many = |count: usize| listed(&vec!["w".to_owned(); count]);
         assert_eq!(many(30), ["w"; 30]);

@@ -1713,6 +1713,53 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                 type: object
+              changes:
+                description: Approval and windows for changes that disrupt the cluster; see docs/changes.md.
+                nullable: true
+                properties:
+                  approval:
+                    description: |-
+                      Changes that are refused until the annotation `multigres.com/approve` has the id of their plan. `Disruptive`:
+                      restarts and worse. `Destructive`: stops and removals. Default: `None`.
+                    enum:
+                    - None
+                    - Destructive
+                    - Disruptive
+                    nullable: true
+                    type: string
+                  startAt:
+                    description: |-
+                      Starts the changes that wait for a window, whenever the value changes. `kubectl multigres proceed` sets it to
+                      the current time.
+                    format: date-time
+                    nullable: true
+                    type: string
+                  windows:
+                    description: "Times at which voluntary disruptions may begin. Default: always."
+                    items:
+                      description: A recurring time in which voluntary disruptions may begin.
+                      properties:
+                        cron:
+                          description: "Start of the window: minute, hour, day of month, month and day of week, for example `0 2 * * 0`."
+                          maxLength: 128
+                          type: string
+                        duration:
+                          description: Length of the window, from `1m` to `744h`, for example `4h` or `1h30m`.
+                          maxLength: 16
+                          type: string
+                        timeZone:
+                          description: "Time zone of `cron`, for example `Europe/Berlin`. Default: UTC."
+                          maxLength: 64
+                          minLength: 1
+                          nullable: true
+                          type: string
+                      required:
+                      - cron
+                      - duration
+                      type: object
+                    maxItems: 16
+                    type: array
+                type: object
               databases:
                 description: The databases, and the settings that they share.
                 nullable: true
@@ -1766,6 +1813,13 @@ spec:
                         minLength: 1
                         nullable: true
                         type: string
+                      postgresMajor:
+                        description: Major version of PostgreSQL in the images whose tags do not show it. Only admission reads it.
+                        format: int32
+                        maximum: 99.0
+                        minimum: 10.0
+                        nullable: true
+                        type: integer
                     type: object
                   managed:
                     description: "If true, the operator creates and manages MultiShards from the templates. Default: true."
@@ -2002,7 +2056,9 @@ spec:
                                   type: boolean
                               type: object
                             durabilityPolicy:
-                              description: "Copies of a commit that are needed before it is acknowledged. Default: `AT_LEAST_2`. Cannot be changed."
+                              description: |-
+                                Copies of a commit that are needed before it is acknowledged. Default: `AT_LEAST_2`. Cannot be changed once
+                                there is data.
                               enum:
                               - AT_LEAST_2
                               - MULTI_CELL_AT_LEAST_2
@@ -2124,6 +2180,13 @@ spec:
                                   minLength: 1
                                   nullable: true
                                   type: string
+                                postgresMajor:
+                                  description: Major version of PostgreSQL in the images whose tags do not show it. Only admission reads it.
+                                  format: int32
+                                  maximum: 99.0
+                                  minimum: 10.0
+                                  nullable: true
+                                  type: integer
                               type: object
                             passwordSecretRef:
                               description: "The password of the superuser `postgres`. Default: a random one."
@@ -5342,6 +5405,12 @@ spec:
                   type: object
                 maxItems: 16
                 type: array
+              multigresVersion:
+                description: Version of Multigres in the images whose tags do not show it, for example `v0.1.0`. Only admission reads it.
+                maxLength: 32
+                minLength: 1
+                nullable: true
+                type: string
               networkPolicy:
                 description: Connections that the cluster's pods accept.
                 nullable: true
@@ -6279,6 +6348,32 @@ spec:
                       type: string
                   type: object
                 description: Each cell, by name.
+                type: object
+              changes:
+                description: The changes that wait for a window. Absent without `spec.changes.windows`.
+                nullable: true
+                properties:
+                  nextWindow:
+                    description: Start of the window that they wait for.
+                    format: date-time
+                    nullable: true
+                    type: string
+                  startAt:
+                    description: The value of `spec.changes.startAt` that has had its effect.
+                    format: date-time
+                    nullable: true
+                    type: string
+                  startedGeneration:
+                    description: The last generation of the spec that has begun to take effect as a whole.
+                    format: int64
+                    nullable: true
+                    type: integer
+                  waiting:
+                    description: The consequences of the changes that wait, the most disruptive first.
+                    items:
+                      type: string
+                    maxItems: 16
+                    type: array
                 type: object
               children:
                 description: The objects that the operator created from the cluster.

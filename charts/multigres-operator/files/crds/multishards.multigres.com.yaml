@@ -437,9 +437,6 @@ spec:
                 - AT_LEAST_2
                 - MULTI_CELL_AT_LEAST_2
                 type: string
-                x-kubernetes-validations:
-                - message: "durabilityPolicy cannot be changed: it is read at bootstrap only"
-                  rule: self == oldSelf
               forceRolloutAt:
                 description: |-
                   For one hour from this time, allows a rollout although no primary is known. It begins after five minutes
@@ -2131,6 +2128,10 @@ spec:
         - spec
         title: MultiShard
         type: object
+        x-kubernetes-validations:
+        - fieldPath: .spec.durabilityPolicy
+          message: "durabilityPolicy cannot be changed: it is read at bootstrap only"
+          rule: "!has(self.spec.durabilityPolicy) || !has(oldSelf.spec.durabilityPolicy) || self.spec.durabilityPolicy == oldSelf.spec.durabilityPolicy || has(oldSelf.status) && has(oldSelf.status.initialized) && oldSelf.status.initialized == 'False'"
     served: true
     storage: true
     subresources:

@@ -94,7 +94,7 @@ fn unknown_field(warning: &str) -> Option<Cause> {
 }
 
 /// The consequences of a change or a creation. The running operator announces those of a change as warnings, which
-/// may be shortened. They are removed from `warnings` and returned in full. Consequences that the operator does not
+/// may be wrapped. They are removed from `warnings` and returned in full. Consequences that the operator does not
 /// announce are left out.
 fn consequences(live: Option<&Value>, stored: &Value, warnings: &mut Vec<String>) -> Vec<String> {
     let read = |cluster: &Value| serde_json::from_value::<MultigresCluster>(cluster.clone()).ok();
@@ -103,11 +103,14 @@ fn consequences(live: Option<&Value>, stored: &Value, warnings: &mut Vec<String>
     let calculator = ImpactCalculator { environment: Environment::default() };
     let mut consequences =
         read(live).map(|old| calculator.consequences(&old, &new, &Offline)).unwrap_or_default();
+    let mut announced = Vec::new();
     consequences.retain(|text| {
-        let shortened = report::fit(text, Report::MAX_WARNING);
-        let announced = warnings.iter().position(|warning| *warning == shortened);
-        announced.map(|index| warnings.remove(index)).is_some()
+        let lines = report::wrap(text);
+        let is_announced = lines.iter().all(|line| warnings.contains(line));
+        announced.extend(lines.into_iter().filter(|_| is_announced));
+        is_announced
     });
+    warnings.retain(|warning| !announced.contains(warning));
     consequences
 }
 

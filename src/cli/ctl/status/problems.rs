@@ -5,7 +5,10 @@ use std::collections::BTreeSet;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt;
-use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, READY, SHARED_GATEWAYS, STALLED, condition};
+use multigres_crds::v1alpha1::{
+    CERTIFICATE_EXPIRING, COLLATION_CHANGED, PASSWORD_IS_HASH, READY, SHARED_GATEWAYS, STALLED,
+    VERSION_MISMATCH, condition,
+};
 use serde::Serialize;
 
 use super::objects::Objects;
@@ -20,13 +23,16 @@ pub struct Problem {
 }
 
 /// Conditions of a cluster, with the statuses that mean a problem. The most important ones are first.
-const OF_CLUSTER: [(&str, &[&str]); 7] = [
+const OF_CLUSTER: [(&str, &[&str]); 10] = [
     (SHARED_GATEWAYS, &["True"]),
     (STALLED, &["True"]),
     (READY, &["False", "Unknown"]),
     ("TurndownBlocked", &["True"]),
     ("BackedUp", &["False"]),
     (CERTIFICATE_EXPIRING, &["True"]),
+    (VERSION_MISMATCH, &["True"]),
+    (COLLATION_CHANGED, &["True"]),
+    (PASSWORD_IS_HASH, &["True"]),
     ("Paused", &["True"]),
 ];
 /// Conditions of a shard, with the statuses that mean a problem.

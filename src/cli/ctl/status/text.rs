@@ -68,6 +68,9 @@ fn heading(tree: &Tree) -> String {
     if let Some(rollout) = &tree.rollout {
         let _ = writeln!(text, "  rollout: {}", rollout_progress(rollout));
     }
+    if let Some(waiting) = &tree.waiting {
+        let _ = writeln!(text, "  {waiting}");
+    }
     text
 }
 

@@ -25,6 +25,9 @@ pub struct Tree {
     /// Progress of a change of the pods.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollout: Option<RolloutStatus>,
+    /// The change that waits for a window, and when that begins.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waiting: Option<String>,
     pub topology_server: Part,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub admin: Option<Part>,
@@ -144,6 +147,7 @@ impl Tree {
             name: objects.cluster.name_any(),
             problems: problems::of(objects),
             rollout: status.rollout,
+            waiting: condition(&status.conditions, CHANGES_WAITING).map(|waiting| waiting.message.clone()),
             topology_server: part(Component::Etcd, topology),
             admin: status.admin.map(|admin| part(Component::MultiAdmin, admin.available)),
             orchestrator: status.orchestrator.map(|orch| part(Component::MultiOrch, orch.available)),

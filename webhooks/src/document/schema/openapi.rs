@@ -66,16 +66,39 @@ impl OpenApi {
 
 /// True if both the API server and the types accept a text as date-time.
 pub(crate) fn is_date_time(text: &str) -> bool {
-    // The types would also accept a leap second, a time without seconds, and an offset without a colon.
-    const PATTERN: &[u8] = b"dddd-dd-ddTdd:dd:dd";
-    let fits = |(c, pattern): (u8, &u8)| match pattern {
-        b'd' => c.is_ascii_digit(),
-        _ => c.eq_ignore_ascii_case(pattern),
+    // The types would also accept a leap second, a time without seconds, other offsets, and the name of a zone.
+    let fits = |text: &str, pattern: &str| {
+        let is_like = |(c, pattern): (u8, u8)| match pattern {
+            b'd' => c.is_ascii_digit(),
+            _ => c.eq_ignore_ascii_case(&pattern),
+        };
+        text.len() == pattern.len() && text.bytes().zip(pattern.bytes()).all(is_like)
     };
-    let offset = text.get(PATTERN.len()..).and_then(|rest| rest.split_once(['+', '-']));
-    text.len() > PATTERN.len()
-        && offset.is_none_or(|(_, offset)| offset.contains(':'))
-        && text.bytes().zip(PATTERN).all(fits)
-        && &text[17..19] < "60"
+    let Some((time, rest)) = text.split_at_checked(19) else { return false };
+    let offset = rest.trim_start_matches(|c: char| c.is_ascii_digit() || matches!(c, '.' | ','));
+    fits(time, "dddd-dd-ddTdd:dd:dd")
+        && ["Z", "+dd:dd", "-dd:dd"].iter().any(|pattern| fits(offset, pattern))
+        && &time[17..] < "60"
         && text.parse::<Timestamp>().is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_ends_with_its_offset() {
+        for (end, expected) in [
+            ("Z", true),
+            (".5z", true),
+            ("-05:30", true),
+            ("", false),
+            ("+0530", false),
+            ("+05:30:00", false),
+            ("+05:30[Asia/Kolkata]", false),
+            ("Z[UTC]", false),
+        ] {
+            assert_eq!(is_date_time(&format!("2026-01-02T03:04:05{end}")), expected, "{end}");
+        }
+    }
 }

@@ -27,6 +27,7 @@ fn blocks_of_schema(kind: &str) -> Blocks {
         let type_ = match name {
             "placement" => "placement",
             "resources" => "resources",
+            "postgresMajor" => "",
             _ if schema["properties"]["accessModes"].is_object() => "claim",
             _ if parent == "images" || name == "image" || name.ends_with("Image") => "image",
             _ => "",

@@ -18,19 +18,20 @@ pub(super) fn check_bucket(path: &Path<'_>, s3: &S3Backup, report: &mut Reporter
             report.error(&path.field(field), Reason::Required, "", message);
         }
     }
-    if !s3.bucket.is_empty() && !is_bucket(&s3.bucket) {
-        let message = format!(
-            "{} is not an S3 bucket; use at most 63 lowercase letters, digits, '-' and '.', and begin and end with a \
-             letter or digit",
-            quote(&s3.bucket)
-        );
+    let is_of_aws = s3.endpoint.is_none();
+    if !s3.bucket.is_empty() && !(if is_of_aws { is_bucket(&s3.bucket) } else { is_in_path(&s3.bucket) }) {
+        let allowed = if is_of_aws {
+            "at most 63 lowercase letters, digits, '-' and '.', and begin and end with a letter or digit"
+        } else {
+            "letters, digits, '-', '_' and '.'"
+        };
+        let message = format!("{} is not an S3 bucket; use {allowed}", quote(&s3.bucket));
         report.error(&path.field("bucket"), Reason::Invalid, &s3.bucket, message);
     }
     if s3.insecure_skip_verify == Some(true) && s3.ca_secret_ref.is_some() {
         let message = "accepts any certificate, so caSecretRef would have no effect; keep one of the two";
         report.error(&path.field("insecureSkipVerify"), Reason::Forbidden, true, message);
     }
-    let is_of_aws = s3.endpoint.is_none();
     if !s3.region.is_empty() && !is_region(&s3.region, is_of_aws) {
         let letters = if is_of_aws { "lowercase letters" } else { "letters" };
         let message = format!(
@@ -60,7 +61,12 @@ pub(super) fn check_bucket(path: &Path<'_>, s3: &S3Backup, report: &mut Reporter
     }
 }
 
-/// True for a valid bucket name, except for its length, because other servers than S3 allow names of one character.
+/// True for a name that can be a part of a URL's path as it is. Each provider has its own further rules.
+fn is_in_path(name: &str) -> bool {
+    !matches!(name, "." | "..") && name.bytes().all(|c| c.is_ascii_alphanumeric() || b"-_.".contains(&c))
+}
+
+/// True for the name of a bucket of AWS, except that it may be too short.
 fn is_bucket(name: &str) -> bool {
     let is_alphanumeric = |c: u8| c.is_ascii_lowercase() || c.is_ascii_digit();
     let is_label = |label: &str| begins_and_ends(label, is_alphanumeric);
@@ -86,7 +92,30 @@ fn region_of_zone(name: &str) -> Option<&str> {
 
 /// True for a name in the form of AWS regions, such as `eu-central-1`.
 fn names_a_place(region: &str) -> bool {
-    region.matches('-').count() >= 2
+    let Some((place, number)) = region.rsplit_once('-') else { return false };
+    place.contains('-')
+        && !place.contains(|c: char| c.is_ascii_digit())
+        && number.len() <= 2
+        && number.parse::<u8>().is_ok()
+}
+
+/// Warns about a server that is probably not the one of the bucket.
+pub(super) fn doubtful_server(path: &Path<'_>, s3: &S3Backup, report: &mut Reporter<'_>) {
+    const DIRECTIONS: [&str; 5] = ["central", "east", "north", "south", "west"];
+    let Some(url) = &s3.endpoint else {
+        if names_a_place(&s3.region) && !DIRECTIONS.iter().any(|direction| s3.region.contains(direction)) {
+            let message = format!("{} does not look like a region of AWS; set endpoint", quote(&s3.region));
+            report.warn_once(&path.field("region"), message);
+        }
+        return;
+    };
+    let host = url.split_once("://").map_or(url.as_str(), |(_, host)| host).to_ascii_lowercase();
+    let rest = host.strip_prefix(&s3.bucket).and_then(|rest| rest.strip_prefix('.'));
+    // A Service may have the name of its bucket.
+    if let Some(rest) = rest.filter(|rest| rest.contains('.') && !rest.contains(".svc")) {
+        let message = format!("the endpoint names the bucket too; {} may be meant", quote(rest));
+        report.warn_once(&path.field("endpoint"), message);
+    }
 }
 
 /// Explains why tools may interpret a prefix differently. None if they do not.
@@ -140,8 +169,10 @@ fn host_problem(url: &str, bucket: &str) -> Option<String> {
 /// `<bucket>.s3.<region>.amazonaws.com`.
 fn needs_endpoint(s3: &S3Backup) -> Option<String> {
     let S3Backup { bucket, region, .. } = s3;
-    if !names_a_place(region) || !is_region(region, true) {
+    if !is_region(region, true) || region_of_zone(region).is_some() || !is_bucket(bucket) {
         None
+    } else if !names_a_place(region) {
+        Some(format!("{} is not a region of AWS; set the endpoint of your provider", quote(region)))
     } else if region.starts_with("cn-") {
         Some(format!("{} needs an endpoint; set \"https://s3.{region}.amazonaws.com.cn\"", quote(region)))
     } else if bucket.contains('.') {
@@ -199,6 +230,24 @@ mod tests {
                 (at("b", "r", json!("https://10.0.0.1:9000")), &[]),
                 (at("b", "r", json!("https://b.s3.eu-central-1.amazonaws.com")), invalid),
                 (at("b", "r", json!("https://b.example.com")), &[]),
+                (at("backups", "fr-par", json!(null)), required),
+                (at("backups", "europe-west3", json!(null)), required),
+                (at("backups", "us-west-004", json!(null)), required),
+                (at("backups", "eusc-xy-northeast-12", json!(null)), &[]),
+                (at("My_Backups", "auto", json!("s3.example.com")), &[]),
+                (at("a/b", "auto", json!("s3.example.com")), &["Invalid spec.backup.s3.bucket"]),
+            ],
+        );
+        let in_host =
+            "the endpoint names the bucket too; \"fra1.example\" may be meant (spec.backup.s3.endpoint)";
+        let region = "\"ch-gva-2\" does not look like a region of AWS; set endpoint (spec.backup.s3.region)";
+        create(
+            "W40",
+            &[
+                (at("backups", "eu-central-1", json!(null)), &[]),
+                (at("backups", "ch-gva-2", json!(null)), &[region]),
+                (at("backups", "fra1", json!("https://backups.fra1.example")), &[in_host]),
+                (at("minio", "r", json!("minio.infra.svc:9000")), &[]),
             ],
         );
     }

@@ -11,6 +11,8 @@ use crate::engine::view::Database;
 pub enum Program {
     Postgres,
     Pooler,
+    /// In a PostgreSQL image that lacks it.
+    Pgctld,
 }
 
 impl Program {
@@ -19,6 +21,7 @@ impl Program {
         let (name, own) = match self {
             Self::Postgres => ("postgres", pool.fields.postgres.image),
             Self::Pooler => ("multiPooler", pool.fields.multi_pooler.image),
+            Self::Pgctld => ("pgctld", None),
         };
         if own.is_some() {
             let has_image = |member: &ShortPool| {
@@ -36,6 +39,7 @@ impl Program {
         match self {
             Self::Postgres => member.postgres.as_ref(),
             Self::Pooler => member.pooler(),
+            Self::Pgctld => None,
         }
     }
 
@@ -43,6 +47,7 @@ impl Program {
         match self {
             Self::Postgres => images.postgres.is_some(),
             Self::Pooler => images.pooler().is_some(),
+            Self::Pgctld => images.pgctld.is_some(),
         }
     }
 }

@@ -4,13 +4,22 @@
 const MAX_PATH: usize = 255;
 const OFFICIAL: &str = "library/";
 /// Images of PostgreSQL without pgctld and pgBackRest.
-const STOCK_POSTGRES: [&str; 6] = [
+const STOCK_POSTGRES: [&str; 15] = [
     "library/postgres",
+    "ankane/pgvector",
     "bitnami/postgresql",
+    "bitnamilegacy/postgresql",
+    "chainguard/postgres",
+    "citusdata/citus",
+    "cloudnative-pg/postgis",
     "cloudnative-pg/postgresql",
+    "paradedb/paradedb",
+    "pgrouting/pgrouting",
     "pgvector/pgvector",
     "postgis/postgis",
+    "supabase/postgres",
     "timescale/timescaledb",
+    "timescale/timescaledb-ha",
 ];
 /// Digest algorithms and the number of their hexadecimal digits.
 const DIGESTS: [(&str, usize); 3] = [("sha256", 64), ("sha384", 96), ("sha512", 128)];
@@ -106,16 +115,13 @@ impl<'a> Reference<'a> {
         numbers?.try_into().ok().filter(|[major, ..]: &[u32; 3]| *major >= 3)
     }
 
-    /// The major version of PostgreSQL, if name and tag show it.
-    pub fn postgres_major(&self) -> Option<u32> {
-        let tag = self.tag_of("postgres")?;
-        let end = tag.find(|c: char| !c.is_ascii_digit()).unwrap_or(tag.len());
-        let rest = &tag[end..];
-        if rest.is_empty() || rest.starts_with(['.', '-']) { tag[..end].parse().ok() } else { None }
+    /// The tag, if there is one.
+    pub fn tag(&self) -> Option<&'a str> {
+        self.tag
     }
 
     /// The tag, if the last part of the path contains the name of this program.
-    fn tag_of(&self, program: &str) -> Option<&'a str> {
+    pub fn tag_of(&self, program: &str) -> Option<&'a str> {
         let name = self.path.rsplit('/').next()?;
         self.tag.filter(|_| name.contains(program))
     }
@@ -250,25 +256,6 @@ mod tests {
             &format!("a@sha256:{}:t", "0".repeat(64)),
         ] {
             assert!(Reference::parse(illegal).is_none(), "{illegal}");
-        }
-    }
-
-    #[test]
-    fn major_versions_are_read_from_tags() {
-        for (image, major) in [
-            ("postgres:15.3", Some(15)),
-            ("example.com/x/postgresql:17-alpine", Some(17)),
-            ("postgres:17", Some(17)),
-            ("postgres", None),
-            ("postgres:v17", None),
-            ("postgres:17beta1", None),
-            ("ghcr.io/multigres/pgctld:15", None),
-        ] {
-            assert_eq!(
-                Reference::parse(image).and_then(|reference| reference.postgres_major()),
-                major,
-                "{image}"
-            );
         }
     }
 

@@ -77,7 +77,8 @@ mod tests {
         let modes =
             |modes: Value| backup(json!({"filesystem": {"volumeClaimTemplate": {"accessModes": modes}}}));
         let path = "spec.backup.filesystem.volumeClaimTemplate.accessModes";
-        let credentials = json!({"bucket": "b", "region": "r", "credentialsSecretRef": {"name": "C"}});
+        let credentials =
+            json!({"bucket": "b", "region": "us-east-1", "credentialsSecretRef": {"name": "C"}});
         create(
             "C23",
             &[

@@ -73,7 +73,7 @@ fn a_restore_has_one_source_and_one_target() {
     let repository = |repository: Value| from(json!({"repository": repository}));
     let directory = |path: &str| repository(json!({"claim": {"name": "a", "path": path}}));
     let target = |target: Value| from(json!({"repository": {"claim": {"name": "a"}}, "target": target}));
-    let s3 = json!({"bucket": "b", "region": "r"});
+    let s3 = json!({"bucket": "b", "region": "us-east-1"});
     let at = |field: &str| format!("Invalid {PATH}{field}");
     create(
         "R01",
@@ -137,6 +137,7 @@ fn a_restore_needs_an_existing_source_and_backup() {
     );
     let restore = |time: &str| {
         let new = edited(small(), &from(orders(json!({"time": time}))));
+        let new = edited(new, &[edit(SHORT, "/spec/images", json!({"postgres": "postgres:16"}))]);
         let new = crate::testing::decode(&new.to_string());
         let cx = crate::judge::Context { lookup: &prod(), impact: None };
         crate::judge::cluster(&new, None, &cx).errors.remove(0).message
@@ -210,7 +211,7 @@ fn no_time_is_accepted_while_none_is_offered() {
 
 #[test]
 fn a_restore_must_not_write_into_its_source() {
-    let s3 = |prefix: &str| json!({"bucket": "b", "region": "r", "keyPrefix": prefix});
+    let s3 = |prefix: &str| json!({"bucket": "b", "region": "us-east-1", "keyPrefix": prefix});
     let own = edit("/spec", "/backup", json!({"s3": s3("a")}));
     let theirs = |prefix: &str, cluster: &str, database: &str| {
         let source = json!({"repository": {"s3": s3(prefix)}, "cluster": cluster, "database": database});

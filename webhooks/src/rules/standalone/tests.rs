@@ -173,7 +173,7 @@ fn the_rules_of_clusters_apply_to_updates_of_children() {
         (TopoServer, spec("/cell", json!("a")), &["Invalid spec.cell"]),
         (
             MultiShard,
-            spec("/backup", json!({"s3": {"bucket": "b", "region": "r"}})),
+            spec("/backup", json!({"s3": {"bucket": "backups", "region": "us-east-1"}})),
             &["Forbidden spec.backup"],
         ),
         (

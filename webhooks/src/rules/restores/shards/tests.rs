@@ -80,7 +80,7 @@ fn findings(rule: &str, new: &Value, old: Option<&Value>, lookup: &dyn Lookup) -
 
 #[test]
 fn several_shards_are_restored_only_to_a_time_or_to_their_ends() {
-    let s3 = json!({"bucket": "b", "region": "r"});
+    let s3 = json!({"bucket": "b", "region": "us-east-1"});
     for (from, expected) in [
         (json!({}), None),
         (json!({"target": {"time": END}}), None),

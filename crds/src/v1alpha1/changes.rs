@@ -1,0 +1,79 @@
+//! Approval and windows for changes that disrupt a cluster.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Conditions under which a change may disrupt the cluster.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ChangePolicy {
+    /// Changes that are refused until the annotation `multigres.com/approve` has the id of their plan. `Disruptive`:
+    /// restarts and worse. `Destructive`: stops and removals. Default: `None`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approval: Option<Approval>,
+    /// Times at which voluntary disruptions may begin. Default: always.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub windows: Vec<ChangeWindow>,
+    /// Starts the changes that wait for a window, whenever the value changes. `kubectl multigres proceed` sets it to
+    /// the current time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub start_at: Option<Time>,
+}
+
+/// The changes that need approval. Later values cover more of them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
+pub enum Approval {
+    #[default]
+    None,
+    Destructive,
+    Disruptive,
+}
+
+impl Approval {
+    /// The spelling in a manifest.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::None => "None",
+            Self::Destructive => "Destructive",
+            Self::Disruptive => "Disruptive",
+        }
+    }
+}
+
+/// A recurring time in which voluntary disruptions may begin.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ChangeWindow {
+    /// Start of the window: minute, hour, day of month, month and day of week, for example `0 2 * * 0`.
+    #[schemars(length(max = 128))]
+    pub cron: String,
+    /// Length of the window, from `1m` to `744h`, for example `4h` or `1h30m`.
+    #[schemars(length(max = 16))]
+    pub duration: String,
+    /// Time zone of `cron`, for example `Europe/Berlin`. Default: UTC.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 64))]
+    pub time_zone: Option<String>,
+}
+
+/// The changes of a cluster that has windows.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ChangesStatus {
+    /// The last generation of the spec that has begun to take effect as a whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started_generation: Option<i64>,
+    /// The value of `spec.changes.startAt` that has had its effect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub start_at: Option<Time>,
+    /// The consequences of the changes that wait, the most disruptive first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub waiting: Vec<String>,
+    /// Start of the window that they wait for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_window: Option<Time>,
+}

@@ -1,0 +1,87 @@
+apiVersion: multigres.com/v1alpha1
+kind: MultigresCluster
+metadata:
+  generation: 1
+  name: small
+  namespace: multigres
+status:
+  observedGeneration: 1
+  conditions:
+  - lastTransitionTime: "1970-01-01T00:00:00Z"
+    message: "The cluster is ready. A change waits for the window of Sun 2026-01-04 02:00 UTC: app/0-inf: 3 pods restart one at a time, primary last. To start it now, use kubectl multigres proceed."
+    observedGeneration: 1
+    reason: Ready
+    status: "True"
+    type: Ready
+  - lastTransitionTime: "1970-01-01T00:00:00Z"
+    message: All components are available.
+    observedGeneration: 1
+    reason: Available
+    status: "True"
+    type: Available
+  - lastTransitionTime: "1970-01-01T00:00:00Z"
+    message: "A change waits for the window of Sun 2026-01-04 02:00 UTC: app/0-inf: 3 pods restart one at a time, primary last. To start it now, use kubectl multigres proceed."
+    observedGeneration: 1
+    reason: AwaitingWindow
+    status: "False"
+    type: Progressing
+  - lastTransitionTime: "1970-01-01T00:00:00Z"
+    message: "A change waits for the window of Sun 2026-01-04 02:00 UTC: app/0-inf: 3 pods restart one at a time, primary last. To start it now, use kubectl multigres proceed."
+    observedGeneration: 1
+    reason: AwaitingWindow
+    status: "False"
+    type: Reconciling
+  - lastTransitionTime: "1970-01-01T00:00:00Z"
+    message: Nothing blocks the reconciliation.
+    observedGeneration: 1
+    reason: Reconciled
+    status: "False"
+    type: Stalled
+  - lastTransitionTime: "1970-01-01T00:00:00Z"
+    message: "A change waits for the window of Sun 2026-01-04 02:00 UTC: app/0-inf: 3 pods restart one at a time, primary last. To start it now, use kubectl multigres proceed."
+    observedGeneration: 1
+    reason: AwaitingWindow
+    status: "True"
+    type: ChangesWaiting
+  summary:
+    instances: 3/3
+    writes: "True"
+    version: v0.1.0
+  globalTopoServer:
+    etcd:
+      available: "True"
+  cells:
+    a:
+      gatewayAvailable: "True"
+  databases:
+    app:
+      desiredInstances: 3
+      readyInstances: 3
+      servingWrites: "True"
+      initialized: Unknown
+      shards:
+      - tableGroup: default
+        keyRange: 0-inf
+        host: small-multigateway-a.multigres.svc
+        port: 5432
+        secret: small-app-connection
+  admin:
+    available: "True"
+    serviceName: ""
+  orchestrator:
+    available: "True"
+  children:
+  - kind: MultiAdmin
+    name: small-admin
+  - kind: MultiCell
+    name: small-a
+  - kind: MultiOrch
+    name: small-orch
+  - kind: MultiShard
+    name: small-app-default-0-inf
+  - kind: TopoServer
+    name: small-etcd
+  changes:
+    waiting:
+    - "app/0-inf: 3 pods restart one at a time, primary last"
+    nextWindow: "2026-01-04T02:00:00Z"

@@ -1,0 +1,247 @@
+//! Keeps a disruptive change of the spec from the children until a window opens.
+//!
+//! The children keep their former spec meanwhile. So their controllers repair them as always, and a pod that is lost
+//! returns as it was. A change that has begun is not stopped by the end of its window.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt;
+use multigres_crds::kind::ChildKind;
+use multigres_crds::resolve::{self, ChildType, Children};
+use multigres_crds::v1alpha1::{
+    ChangePolicy, ChangesStatus, MultiShardSpec, MultigresCluster, RetentionPolicy, ShardPool,
+    VolumeClaimTemplate,
+};
+use multigres_crds::{children_by, labels};
+use multigres_webhooks::knowledge::impact::{Severity, readable};
+
+use super::kept_parts;
+use crate::controllers::context::Context;
+use crate::impact::ImpactCalculator;
+
+/// Replaces the desired children by those that may be applied now, and returns the status of the changes.
+pub fn hold(cluster: &MultigresCluster, cx: &Context, children: &mut Children) -> Option<ChangesStatus> {
+    let policy = cluster.spec.changes.as_ref().filter(|policy| !policy.windows.is_empty())?;
+    let recorded = cluster.status.as_ref().and_then(|status| status.changes.clone());
+    if super::paused(cluster) {
+        return recorded.map(|recorded| ChangesStatus { waiting: Vec::new(), next_window: None, ..recorded });
+    }
+    if let Some(start) = awaited(cluster, policy, cx.clock.now().0) {
+        let held = meanwhile(cluster, &cx.stores.controlled_children(cluster), children);
+        let calculator = ImpactCalculator { environment: cx.environment.clone() };
+        let mut waiting = calculator.between(held.clone(), children.clone(), cluster);
+        waiting.retain(|consequence| consequence.severity >= Severity::Disruptive);
+        if !waiting.is_empty() {
+            *children = held;
+            let (waiting, next_window) = (readable(waiting), Some(Time(start)));
+            return Some(ChangesStatus { waiting, next_window, ..recorded.unwrap_or_default() });
+        }
+    }
+    let (started_generation, start_at) = (cluster.metadata.generation, policy.start_at.clone());
+    Some(ChangesStatus { started_generation, start_at, ..ChangesStatus::default() })
+}
+
+/// Time until the window for which changes wait.
+pub fn opens_in(changes: Option<&ChangesStatus>, now: Timestamp) -> Option<Duration> {
+    let left = changes?.next_window.as_ref()?.0.duration_since(now).try_into().unwrap_or_default();
+    Some(Duration::from_secs(1).max(left))
+}
+
+/// The window for which the current spec waits if it is disruptive.
+fn awaited(cluster: &MultigresCluster, policy: &ChangePolicy, now: Timestamp) -> Option<Timestamp> {
+    let status = cluster.status.as_ref()?;
+    let started = status.changes.as_ref().and_then(|changes| changes.started_generation);
+    policy.awaited_by_update(Some(status), now).filter(|_| started != cluster.metadata.generation)
+}
+
+/// The existing children with the changes that cannot wait and disrupt nothing, and those that are missing.
+fn meanwhile(cluster: &MultigresCluster, existing: &Children, wanted: &Children) -> Children {
+    let mut held = children_by!(K => existing_and_missing::<K>(cluster, existing, wanted));
+    // Also a part that leaves the spec must have the policy by then, or its volumes would follow the former one.
+    let policy = cluster.spec.persistent_volume_claim_retention_policy.unwrap_or_default();
+    let policy = RetentionPolicy { when_deleted: Some(policy.deleted()), when_scaled: Some(policy.scaled()) };
+    for etcd in held.topo_server.iter_mut().chain(&mut held.cell_topo_servers) {
+        etcd.spec.persistent_volume_claim_retention_policy = policy;
+    }
+    for shard in &mut held.shards {
+        shard.spec.persistent_volume_claim_retention_policy = policy;
+        if let Some(wanted) = wanted.shards.iter().find(|wanted| wanted.metadata.name == shard.metadata.name)
+        {
+            advance(&mut shard.spec, &wanted.spec);
+        }
+    }
+    for cell in &mut held.cells {
+        let wanted = wanted.cells.iter().find(|wanted| wanted.metadata.name == cell.metadata.name);
+        let replicas = &mut cell.spec.multi_gateway.replicas;
+        *replicas = wanted.map_or(0, |wanted| wanted.spec.multi_gateway.replicas).max(*replicas);
+    }
+    for orch in held.orchs_mut() {
+        let mut all = wanted.orch.iter().chain(&wanted.unit_orchs);
+        match all.find(|wanted| wanted.metadata.name == orch.metadata.name) {
+            // Without databases, it has no pods.
+            Some(wanted) if orch.spec.databases.is_empty() => orch.spec.clone_from(&wanted.spec),
+            Some(wanted) if wanted.spec.bring_up_cell.is_none() => orch.spec.bring_up_cell = None,
+            _ => {}
+        }
+    }
+    held
+}
+
+/// Children of a section that is no longer managed are left out, because their release disrupts nothing.
+fn existing_and_missing<K: ChildType + Clone + 'static>(
+    cluster: &MultigresCluster,
+    existing: &Children,
+    wanted: &Children,
+) -> Vec<K> {
+    let is_managed = |child: &&K| {
+        let is_of_cell = K::CHILD_KIND == ChildKind::TopoServer && child.labels().contains_key(labels::CELL);
+        resolve::section_is_managed(
+            &cluster.spec,
+            if is_of_cell { ChildKind::MultiCell } else { K::CHILD_KIND },
+        )
+    };
+    let mut children: Vec<K> = existing.all::<K>().filter(is_managed).cloned().collect();
+    for child in &mut children {
+        *child.meta_mut() = kept_parts::desired(child);
+    }
+    let names: HashSet<String> = children.iter().map(ResourceExt::name_any).collect();
+    children.extend(wanted.all::<K>().filter(|child| !names.contains(&child.name_any())).cloned());
+    children
+}
+
+/// Gives a shard more instances, larger volumes, its roles, the times and the retention of its backups, and the requests of people.
+fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
+    let log_sizes =
+        |pools: &[ShardPool]| resolve::log_sizes(pools.iter().map(|pool| &pool.data_volume_claim_template));
+    let sizes = log_sizes(&shard.pools);
+    for pool in &mut shard.pools {
+        if let Some(wanted) = wanted.pools.iter().find(|wanted| wanted.name == pool.name) {
+            pool.replicas = pool.replicas.max(wanted.replicas);
+            grow(&mut pool.data_volume_claim_template, &wanted.data_volume_claim_template);
+        }
+    }
+    // Parameters that follow the volumes restart nothing only as long as they do so.
+    for ((name, before), (_, after)) in sizes.into_iter().zip(log_sizes(&shard.pools)) {
+        if let Some(value) = shard.parameters.get_mut(name).filter(|value| **value == before) {
+            *value = after;
+        }
+    }
+    if let Some((volume, wanted)) = shard.backup.filesystem.as_mut().zip(wanted.backup.filesystem.as_ref()) {
+        grow(&mut volume.volume_claim_template, &wanted.volume_claim_template);
+    }
+    if let Some((record, wanted)) = shard.database_record.as_mut().zip(wanted.database_record.as_ref()) {
+        record.roles.clone_from(&wanted.roles);
+    }
+    shard.backup.schedules.clone_from(&wanted.backup.schedules);
+    shard.backup.retention.clone_from(&wanted.backup.retention);
+    shard.backup.drill.clone_from(&wanted.backup.drill);
+    shard.switchover.clone_from(&wanted.switchover);
+    shard.force_rollout_at.clone_from(&wanted.force_rollout_at);
+    shard.replace_lost_instances = wanted.replace_lost_instances;
+}
+
+fn grow(volume: &mut VolumeClaimTemplate, wanted: &VolumeClaimTemplate) {
+    let size = |volume: &VolumeClaimTemplate| volume.resources.requests.storage.as_ref()?.value();
+    if size(wanted) > size(volume) {
+        volume.resources.requests.storage.clone_from(&wanted.resources.requests.storage);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+    use crate::build::Environment;
+    use crate::impact::tests::any_change;
+
+    fn sample() -> Value {
+        let mut cluster: Value =
+            serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
+        cluster["spec"]["databases"]["postgresql"] = json!({"sizing": "Auto"});
+        cluster["spec"]["changes"] = json!({"windows": [{"cron": "0 2 * * 0", "duration": "4h"}]});
+        cluster["metadata"]["generation"] = json!(2);
+        cluster
+    }
+
+    /// The consequences of the part of a change that does not wait.
+    fn at_once(old: &MultigresCluster, new: &MultigresCluster) -> Vec<(Severity, String)> {
+        let existing = resolve::children(old);
+        let held = meanwhile(new, &existing, &resolve::children(new));
+        let all = ImpactCalculator { environment: Environment::default() }.between(existing, held, new);
+        all.into_iter().map(|one| (one.severity, one.text)).collect()
+    }
+
+    #[test]
+    fn instances_and_volumes_grow_while_a_restart_waits() {
+        let mut new = sample();
+        new["spec"]["restartedAt"] = json!("2027-01-01T12:00:00Z");
+        let pool = &mut new["spec"]["databases"]["templates"][0]["spec"]["pools"][0]["primary"];
+        pool["replicas"] = json!(4);
+        pool["dataVolumeClaimTemplate"]["resources"]["requests"]["storage"] = json!("1Ti");
+        let found = at_once(&from_value(sample()).unwrap(), &from_value(new).unwrap());
+        assert!(found.iter().all(|(severity, _)| *severity == Severity::Harmless), "{found:?}");
+        for part in ["→ 4 instances", "→ 1Ti online"] {
+            assert!(found.iter().any(|(_, text)| text.contains(part)), "{part}: {found:?}");
+        }
+    }
+
+    #[test]
+    fn what_keeps_data_does_not_wait() {
+        let [mut old, mut new] = [sample(), sample()];
+        old["spec"]["persistentVolumeClaimRetentionPolicy"] = json!({"whenDeleted": "Delete"});
+        new["spec"]["restartedAt"] = json!("2027-01-01T12:00:00Z");
+        new["spec"]["backup"]["retention"] = json!({"full": 30});
+        let existing = resolve::children(&from_value(old).unwrap());
+        let held = |new: &Value| {
+            let new = from_value(new.clone()).unwrap();
+            meanwhile(&new, &existing, &resolve::children(&new))
+        };
+        assert_eq!(json!(held(&new).shards[0].spec.backup.retention)["full"], 30);
+        new["spec"]["databases"] = json!(null);
+        let Children { topo_server, shards, .. } = held(&new);
+        for spec in [json!(topo_server.unwrap().spec), json!(shards[0].spec)] {
+            assert_eq!(spec["persistentVolumeClaimRetentionPolicy"]["whenDeleted"], "Retain");
+        }
+    }
+
+    #[test]
+    fn a_change_waits_until_it_has_begun() {
+        let broken = json!([{
+            "type": "Available", "status": "False", "reason": "Unavailable", "message": "",
+            "lastTransitionTime": "2027-01-01T11:00:00Z",
+        }]);
+        let waiting = json!({"startedGeneration": 1, "waiting": ["a restart"]});
+        for (status, waits) in [
+            (json!({"observedGeneration": 1}), true),
+            (json!({"observedGeneration": 2, "changes": {"startedGeneration": 2}}), false),
+            (json!({"observedGeneration": 1, "changes": waiting, "conditions": broken}), true),
+            (json!({"observedGeneration": 1, "conditions": broken}), false),
+            (json!({"observedGeneration": 2, "changes": waiting, "conditions": broken}), true),
+        ] {
+            let mut cluster = sample();
+            cluster["status"] = status.clone();
+            let cluster: MultigresCluster = from_value(cluster).unwrap();
+            let start = awaited(
+                &cluster,
+                cluster.spec.changes.as_ref().unwrap(),
+                "2027-01-01T12:00:00Z".parse().unwrap(),
+            );
+            assert_eq!(start.is_some(), waits, "{status}");
+        }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(48))]
+
+        #[test]
+        fn nothing_is_disrupted_while_a_change_waits((old, new) in any_change()) {
+            let found = at_once(&old, &new);
+            prop_assert!(found.iter().all(|(severity, _)| *severity == Severity::Harmless), "{:#?}", found);
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! Rules for changes that need approval, or wait for a window.
+
+use kube::ResourceExt;
+use multigres_crds::labels::APPROVE;
+use multigres_crds::v1alpha1::{Approval, MultigresCluster, MultigresClusterStatus};
+use multigres_crds::window;
+
+use crate::document::path::{FieldPath, Path};
+use crate::engine::findings::{Located, Reporter};
+use crate::engine::rule::{ClusterContext, Guard, rule};
+use crate::knowledge::impact::{Consequence, Severity, readable};
+use crate::knowledge::lookup::{Known, Lookup};
+use crate::plan;
+use crate::report::{Cause, Reason, quote};
+use crate::rules::schedules::legal_time;
+
+rule!(
+    /// A window has a valid start and length.
+    C38 = cluster: legal_windows
+);
+
+fn legal_windows(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    let list = Path::new("spec.changes.windows");
+    for (index, window) in cx.new.spec().changes.iter().flat_map(|changes| &changes.windows).enumerate() {
+        let path = list.item(index, &window.cron);
+        legal_time(&path, &window.cron, window.time_zone.as_deref(), report);
+        if window.length().is_none() {
+            let message = format!(
+                "{} is not a length from 1m to 744h; use hours and minutes, for example \"4h\" or \"1h30m\"",
+                quote(&window.duration)
+            );
+            report.error(&path.field("duration"), Reason::Invalid, &window.duration, message);
+        }
+    }
+}
+
+/// Rule U21: a change needs approval.
+pub(crate) const U21: Guard = Guard::new(
+    "U21",
+    "With `changes.approval`, an update that is as severe, or that lowers the level, must set the annotation \
+     `multigres.com/approve` to the id of its plan.",
+);
+
+/// The error for an update that needs approval, and has none. The stricter level of the two specs applies.
+pub(crate) fn unapproved(
+    old: &MultigresCluster,
+    new: &MultigresCluster,
+    plan: &[Consequence],
+) -> Option<Located> {
+    let [was, is] = [old, new].map(|cluster| {
+        cluster.spec.changes.as_ref().and_then(|changes| changes.approval).unwrap_or_default()
+    });
+    let least = match was.max(is) {
+        Approval::None => return None,
+        Approval::Destructive => Severity::Destructive,
+        Approval::Disruptive => Severity::Disruptive,
+    };
+    let lowered =
+        (is < was).then(|| format!("changes.approval is lowered from {} to {}", was.as_str(), is.as_str()));
+    let needs_it = lowered.is_some() || plan.iter().any(|consequence| consequence.severity >= least);
+    let id = needs_it.then(|| plan::id(&old.spec, &new.spec))?;
+    let [before, given] = [old, new].map(|cluster| cluster.annotations().get(APPROVE));
+    let problem = match given {
+        Some(given) if *given == id && before != Some(given) => return None,
+        Some(given) if *given == id => {
+            "was set before this change, but approves only the update that sets it; remove it in an update of its own"
+                .to_owned()
+        }
+        Some(given) if before != Some(given) => format!("{} approves another change than this one", quote(given)),
+        _ => "this change needs approval".to_owned(),
+    };
+    let lines: Vec<String> = lowered.into_iter().chain(readable(plan.iter().cloned())).collect();
+    let message = format!(
+        "{problem}. Its consequences: {}. To approve them, add this annotation in the same update: {APPROVE}: \"{id}\"",
+        lines.join("; ")
+    );
+    let path = FieldPath::from(&Path::new("metadata.annotations").key(APPROVE));
+    let reason = if given.is_some() { Reason::Invalid } else { Reason::Required };
+    Some(Located {
+        cause: Cause { rule: Some(U21.id), ..Cause::new(reason, path.to_string(), message) },
+        path,
+    })
+}
+
+/// Says when an update takes effect, if it disrupts the cluster outside of its windows, or follows one that does.
+pub(crate) fn delay(
+    old: &MultigresCluster,
+    new: &MultigresCluster,
+    plan: &[Consequence],
+    lookup: &dyn Lookup,
+) -> Option<String> {
+    let (policy, Known::Yes(now)) = (new.spec.changes.as_ref()?, lookup.now()) else { return None };
+    let is_disruptive = plan.iter().any(|consequence| consequence.severity >= Severity::Disruptive);
+    let others_wait = old.status.as_ref().is_some_and(MultigresClusterStatus::has_waiting_changes);
+    policy.next_window(now).filter(|_| is_disruptive || others_wait)?;
+    Some(match policy.awaited_by_update(old.status.as_ref(), now) {
+        Some(start) => format!(
+            "this change {} for the window of {}; to start it now, use kubectl multigres proceed",
+            if is_disruptive { "waits" } else { "may wait" },
+            window::display(start)
+        ),
+        None if policy.is_start_requested(old.status.as_ref()) => {
+            "this change starts at once, because changes.startAt is new".to_owned()
+        }
+        None => "this change starts at once, outside of the windows, because the cluster needs a repair"
+            .to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+    use crate::engine::testing::{Recorded, create};
+    use crate::testing::{edit, edited, small};
+
+    #[test]
+    fn windows_are_checked() {
+        let window = |cron: &str, duration: &str| {
+            vec![edit("/spec", "/changes", json!({"windows": [{"cron": cron, "duration": duration}]}))]
+        };
+        let length: &[&str] = &["Invalid spec.changes.windows[0].duration"];
+        create(
+            "C38",
+            &[
+                (window("0 2 * * 0", "1h30m"), &[]),
+                (window("0 2 * *", "4h"), &["Invalid spec.changes.windows[0].cron"]),
+                (window("@daily", "4"), length),
+                (window("@daily", "30s"), length),
+                (window("@daily", "-1h"), length),
+            ],
+        );
+    }
+
+    fn cluster(changes: Value, annotation: Option<&str>) -> MultigresCluster {
+        let annotations = annotation.map_or(Value::Null, |id| json!({APPROVE: id}));
+        let edits = [edit("/spec", "/changes", changes), edit("/metadata", "/annotations", annotations)];
+        from_value(edited(small(), &edits)).unwrap()
+    }
+
+    fn of(severity: Severity) -> [Consequence; 1] {
+        [Consequence { severity, text: "3 pods restart".to_owned() }]
+    }
+
+    #[test]
+    fn the_level_decides_which_changes_need_approval() {
+        use Severity::{Destructive, Disruptive, Harmless};
+        for (was, is, severity, needs_it) in [
+            ("None", "None", Destructive, false),
+            ("Destructive", "Destructive", Disruptive, false),
+            ("Destructive", "Destructive", Destructive, true),
+            ("Disruptive", "Disruptive", Harmless, false),
+            ("Disruptive", "Disruptive", Disruptive, true),
+            ("Disruptive", "Disruptive", Destructive, true),
+            ("None", "Disruptive", Harmless, false),
+            ("None", "Disruptive", Disruptive, true),
+            ("Disruptive", "Destructive", Harmless, true),
+            ("Destructive", "None", Harmless, true),
+        ] {
+            let [old, new] = [was, is].map(|level| cluster(json!({"approval": level}), None));
+            assert_eq!(unapproved(&old, &new, &of(severity)).is_some(), needs_it, "{was} {is} {severity:?}");
+        }
+    }
+
+    #[test]
+    fn an_id_approves_only_the_update_that_sets_it() {
+        let update = |before: Option<&str>, given: Option<&str>| {
+            [cluster(json!({"approval": "Disruptive"}), before), cluster(Value::Null, given)]
+        };
+        let [old, new] = update(None, None);
+        let id = plan::id(&old.spec, &new.spec);
+        let (id, other) = (Some(id.as_str()), Some("0123456789"));
+        for (before, given, expected) in [
+            (None, id, None),
+            (other, id, None),
+            (None, None, Some("this change needs approval")),
+            (other, other, Some("this change needs approval")),
+            (None, other, Some("\"0123456789\" approves another change")),
+            (id, id, Some("was set before this change")),
+        ] {
+            let [old, new] = update(before, given);
+            let message = unapproved(&old, &new, &of(Severity::Disruptive)).map(|error| error.cause.message);
+            assert_eq!(message.is_some(), expected.is_some(), "{before:?} {given:?}");
+            if let Some((message, expected)) = message.zip(expected) {
+                let line = format!("multigres.com/approve: \"{}\"", id.unwrap());
+                assert!(message.starts_with(expected) && message.ends_with(&line), "{message}");
+                assert!(message.contains("from Disruptive to None; 3 pods restart"), "{message}");
+            }
+        }
+    }
+
+    #[test]
+    fn only_a_disruption_outside_of_the_windows_is_said_to_wait() {
+        let cluster = cluster(json!({"windows": [{"cron": "0 2 * * 0", "duration": "4h"}]}), None);
+        let told = |now: &str, severity| {
+            let lookup = Recorded { now: Some(now.parse().unwrap()), ..Recorded::default() };
+            delay(&cluster, &cluster, &of(severity), &lookup)
+        };
+        let waits = told("2027-01-01T12:00:00Z", Severity::Disruptive).unwrap();
+        assert!(waits.starts_with("this change waits for the window of Sun 2027-01-03 02:00 UTC"), "{waits}");
+        assert_eq!(told("2027-01-01T12:00:00Z", Severity::Harmless), None);
+        assert_eq!(told("2027-01-03T03:00:00Z", Severity::Destructive), None);
+
+        let old = MultigresCluster {
+            status: from_value(json!({"changes": {"waiting": ["a"]}})).unwrap(),
+            ..cluster
+        };
+        let lookup = Recorded { now: Some("2027-01-01T12:00:00Z".parse().unwrap()), ..Recorded::default() };
+        assert!(delay(&old, &old, &[], &lookup).unwrap().starts_with("this change may wait"));
+    }
+}

@@ -1,0 +1,52 @@
+//! Warns about limits of roles that the poolers do not know.
+
+use multigres_crds::resolve::{MAX_CONNECTIONS, OTHER_CONNECTIONS};
+
+use crate::document::path::FieldPath;
+use crate::engine::findings::Reporter;
+use crate::engine::rule::{ClusterContext, rule};
+use crate::report::quote;
+
+rule!(
+    /// A pooler opens up to `max_connections` minus ten connections for a busy role, whatever its `connectionLimit`. PostgreSQL refuses those above the limit, so sessions fail instead of waiting.
+    L05 = cluster: low_limits
+);
+
+fn low_limits(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    cx.new.each_database(|path, database| {
+        let (list, spec) = (path.field("spec.roles"), &database.template.spec);
+        for (index, role) in spec.roles.iter().enumerate() {
+            let Some(limit) = role.connection_limit else { continue };
+            let pool = MAX_CONNECTIONS.of(cx.new.spec(), spec).saturating_sub(OTHER_CONNECTIONS);
+            if limit < pool {
+                let message = format!(
+                    "role {}: sessions fail above connectionLimit {limit} instead of waiting; use at least {pool}",
+                    quote(&role.name)
+                );
+                report.warn_of(&FieldPath::from(&list.item(index, &role.name).field("connectionLimit")), message);
+            }
+        }
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use crate::engine::testing::create;
+    use crate::testing::{SHORT, edit};
+
+    #[test]
+    fn a_limit_below_the_size_of_the_pool_causes_a_warning() {
+        let limit = |limit: i32| {
+            vec![edit(
+                SHORT,
+                "/spec/roles",
+                json!([{"name": "web", "access": "readWrite", "connectionLimit": limit}]),
+            )]
+        };
+        let warning =
+            "role \"web\": sessions fail above connectionLimit 49 instead of waiting; use at least 50";
+        create("L05", &[(vec![], &[]), (limit(50), &[]), (limit(49), &[warning])]);
+    }
+}

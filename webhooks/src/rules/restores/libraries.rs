@@ -1,0 +1,40 @@
+//! Warns about libraries that the source of a restore preloads, and the new database does not.
+
+use multigres_crds::parameter;
+use multigres_crds::v1alpha1::{DatabaseTemplateSpec, MultigresClusterSpec};
+
+use super::each_restore;
+use crate::engine::findings::Reporter;
+use crate::engine::rule::{ClusterContext, rule};
+use crate::report::{and_more, quote};
+use crate::rules::parameters::lists::{libraries, library_name};
+
+rule!(
+    /// Extensions in restored data need the libraries that their source preloads, some of them already to replay WAL.
+    W41 = cluster: missing_libraries
+);
+
+fn missing_libraries(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    each_restore(cx, |_, restore| {
+        let Some((source, cluster)) = restore.template().zip(restore.cluster.as_ref()) else { return };
+        let ours = preloaded(cx.new.spec(), &restore.database.template.spec);
+        let mut missing =
+            preloaded(&cluster.spec, &source.spec).into_iter().filter(|name| !ours.contains(name));
+        if let Some(first) = missing.next() {
+            report.warn(format!(
+                "{}: its source preloads {}{}; set the same shared_preload_libraries",
+                quote(&restore.database.template.name),
+                quote(&first),
+                and_more(missing.count())
+            ));
+        }
+    });
+}
+
+fn preloaded(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Vec<String> {
+    let shared = spec.databases.as_ref().and_then(|databases| databases.postgresql.as_ref());
+    let mut settings = [database.postgresql.as_ref(), shared].into_iter().flatten();
+    let written = settings.find_map(|own| parameter::find(&own.parameters, "shared_preload_libraries"));
+    let files = written.and_then(|(_, value)| libraries(value)).unwrap_or_default();
+    files.iter().map(|file| library_name(file).to_owned()).collect()
+}
