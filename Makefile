@@ -33,7 +33,7 @@ IMAGE_ARGS := --build-arg VERSION=$(VERSION) --build-arg COMMIT=$$(git rev-parse
 	$(foreach name,BUILDER BASE PROFILE,$(if $($(name)),--build-arg $(name)=$($(name)))) $(IMAGE_FLAGS)
 
 .PHONY: image image-test help test check lint format-check clippy shellcheck integration fuzz e2e upgrade soak soak-anything
-.PHONY: soak-world soak-memory soak-roundtrip soak-node testbed testbed-real testbed-program operator-program generate demo demo-down
+.PHONY: soak-differential soak-world soak-memory soak-roundtrip soak-node testbed testbed-real testbed-program operator-program generate demo demo-down
 
 help: ## Show this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -76,8 +76,12 @@ upgrade: $(if $(FROM),testbed-real) ## Upgrade the operator from FROM=COMMIT to 
 	@[ -n "$(FROM)" ] || { echo "name the commit to upgrade from: make upgrade FROM=COMMIT" >&2; exit 1; }
 	tests/e2e/upgrade.sh $(FROM)
 
-soak: ## Repeat a scenario of the tests for a long time: ONLY=anything, memory, roundtrip or world, or one on a real node, such as ONLY=bringup
-	$(MAKE) $(if $(filter anything memory roundtrip world,$(ONLY)),soak-$(ONLY),soak-node)
+soak: ## Repeat a scenario of the tests for a long time: ONLY=anything, differential, memory, roundtrip or world, or one on a real node, such as ONLY=bringup
+	$(MAKE) $(if $(filter anything differential memory roundtrip world,$(ONLY)),soak-$(ONLY),soak-node)
+
+soak-differential: export CASES ?= 5000
+soak-differential: ## Compare admission with PostgreSQL and with the cron library of Kubernetes in CASES=5000 cases each
+	$(CARGO_TEST) --test offline -- --nocapture differential
 
 soak-roundtrip: export ROUNDTRIP ?= 5000
 soak-roundtrip: ## Send the objects of ROUNDTRIP=5000 random clusters to an API server

@@ -5,6 +5,7 @@
 mod chart;
 mod compatibility;
 mod conduct;
+mod differential;
 mod docs;
 mod revisions;
 mod validate;

@@ -60,6 +60,7 @@ static VERSITYGW_MODULE: Module = module!("versitygw", STRIPPED);
 static EXPORTER_MODULE: Module = module!("exporter", STRIPPED);
 static HELM_MODULE: Module = module!("helm", STRIPPED);
 static ACTIONLINT_MODULE: Module = module!("actionlint", STRIPPED);
+static CRON_MODULE: Module = module!("cron", STRIPPED, "main.go");
 static POLICIES_MODULE: Module = module!("policies", STRIPPED, "main.go");
 /// Programs that use the client libraries of Kubernetes share one module, so that these are compiled once.
 static ADDONS_MODULE: Module = module!(
@@ -122,6 +123,9 @@ pub static ACTIONLINT: Tool =
 /// tools.
 pub static GITOPS: Tool = Tool::new("gitops", &ADDONS_MODULE, "multigres-testbed/addons/gitops");
 
+/// Computes the runs of schedules with the library of Kubernetes.
+pub static CRON: Tool = Tool::new("cron", &CRON_MODULE, "multigres-testbed/cron");
+
 /// Runs the pods of a real node.
 pub static KUBELET: Tool = Tool::kubernetes("kubelet", "k8s.io/kubernetes/cmd/kubelet", KUBERNETES_NODE);
 /// Routes connections to Services to their pods.
@@ -163,7 +167,7 @@ pub static CONTROL_PLANE: [&Tool; 7] =
     [&ETCD, &KUBE_APISERVER, &KUBE_CONTROLLER_MANAGER, &KUBE_SCHEDULER, &KUBECTL, &KWOK, &KWOK_STAGES];
 
 /// Clients for tests, in addition to `kubectl`.
-pub static CLIENTS: [&Tool; 3] = [&GITOPS, &HELM, &ACTIONLINT];
+pub static CLIENTS: [&Tool; 4] = [&GITOPS, &HELM, &ACTIONLINT, &CRON];
 
 /// Programs of a real node, in addition to those of a control plane.
 pub static NODE: [&Tool; 3] = [&KUBELET, &KUBE_PROXY, &COREDNS];

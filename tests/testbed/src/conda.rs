@@ -16,7 +16,7 @@ pub fn program(package: &str, name: &str) -> Option<PathBuf> {
     let root = cache::directory().ok()?.join("conda");
     // `env` would take a path with `=` for a variable.
     let path = root.join(package.replace('=', "-")).join(name);
-    if !path.is_file() && Command::new(MICROMAMBA).arg("--version").output().is_err() {
+    if !path.is_file() && !has_micromamba() {
         return None;
     }
     let what = format!("{name} (from {package} of conda-forge)");
@@ -29,14 +29,38 @@ pub fn program(package: &str, name: &str) -> Option<PathBuf> {
     }
 }
 
+/// Directory with `package`, which is `name=version`, and all that it needs. None if `micromamba` does not exist.
+pub fn environment(package: &str) -> anyhow::Result<Option<PathBuf>> {
+    let root = cache::directory()?.join("conda");
+    let directory = root.join(package.replace('=', "-"));
+    let (environment, mark) = (directory.join("environment"), directory.join("complete"));
+    if !mark.is_file() && !has_micromamba() {
+        return Ok(None);
+    }
+    // An environment contains its own path, so it cannot be renamed.
+    cache::make(&mark, &format!("{package} (from conda-forge)"), |unfinished| {
+        create(&root, &[package], &environment)?;
+        Ok(fs::write(unfinished, "")?)
+    })?;
+    Ok(Some(environment))
+}
+
+fn has_micromamba() -> bool {
+    Command::new(MICROMAMBA).arg("--version").output().is_ok()
+}
+
 /// Installs a package into a temporary environment, and moves one of its programs to `to`. The programs need no
 /// libraries but the system's.
 fn install(root: &Path, package: &str, name: &str, to: &Path) -> anyhow::Result<()> {
     let environment = to.with_extension("environment");
-    absent_is_fine(fs::remove_dir_all(&environment))?; // of a process that was interrupted
-    let mut create = Command::new(MICROMAMBA);
-    create.args(["create", "--yes", "--no-deps", "--override-channels", "--channel=conda-forge", package]);
-    run(create.arg("--root-prefix").arg(root).arg("--prefix").arg(&environment))?;
+    create(root, &["--no-deps", package], &environment)?;
     fs::rename(environment.join("bin").join(name), to)?;
     Ok(fs::remove_dir_all(environment)?)
+}
+
+fn create(root: &Path, arguments: &[&str], environment: &Path) -> anyhow::Result<()> {
+    absent_is_fine(fs::remove_dir_all(environment))?; // of a process that was interrupted
+    let mut create = Command::new(MICROMAMBA);
+    create.args(["create", "--yes", "--override-channels", "--channel=conda-forge"]).args(arguments);
+    run(create.arg("--root-prefix").arg(root).arg("--prefix").arg(environment)).map(drop)
 }

@@ -11,7 +11,7 @@ mod cache;
 mod cgroups;
 mod command;
 mod components;
-mod conda;
+pub mod conda;
 mod control_plane;
 pub mod detached;
 pub mod evidence;

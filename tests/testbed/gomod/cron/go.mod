@@ -1,0 +1,5 @@
+module multigres-testbed/cron
+
+go 1.26
+
+require github.com/robfig/cron/v3 v3.0.1
