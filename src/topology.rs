@@ -182,6 +182,11 @@ pub trait Topology: Send + Sync + 'static {
         Err(Error::Absent)
     }
 
+    /// Removes the registration of a pooler and restores it, so that the gateways connect to it again.
+    async fn register_again(&self, _global: &Access, _pooler: &Id) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
     /// Makes a standby follow the primary.
     async fn point_standby(
         &self,

@@ -40,6 +40,8 @@ pub struct PoolerState {
     pub id: PoolerId,
     /// The role. None if the pooler did not answer, or could not read the rule in its PostgreSQL.
     pub role: Option<Role>,
+    /// True if it accepts no connection, although it was not shut down.
+    pub is_lost: bool,
     /// True if it is a reader, which the orchestrators do not see.
     pub is_reader: bool,
     /// True if it was not told about the current primary, and no orchestrator will do so: it is a reader, or it streams

@@ -14,6 +14,7 @@ mod notices;
 mod objects;
 mod observe;
 mod readiness;
+mod returns;
 mod shard_map;
 mod status;
 mod superuser;

@@ -157,16 +157,19 @@ impl Access {
         etcd.put_if(&key, record.encode_to_vec(), 0).await
     }
 
-    /// Removes the registration of a pooler from a cell, if it is the tenant's. The record of the cell may lead anywhere.
-    async fn deregister(&self, id: &Id) -> Result<(), Error> {
+    /// Removes the registration of a pooler from a cell, if it is the tenant's, and returns it. The record of the cell may
+    /// lead anywhere.
+    async fn deregister(&self, id: &Id) -> Result<Option<Vec<u8>>, Error> {
         let (etcd, key) = (self.etcd()?, pooler_key(&self.root, id));
-        let Some(found) = etcd.get(&key).await? else { return Ok(()) };
-        if Registered::pooler(decode(&found)?, self).is_none()
-            || etcd.delete_if(&key, found.mod_revision).await?
-        {
-            return Ok(());
+        let Some(found) = etcd.get(&key).await? else { return Ok(None) };
+        if Registered::pooler(decode(&found)?, self).is_none() {
+            return Ok(None);
         }
-        Err(Error::Conflict { key })
+        if etcd.delete_if(&key, found.mod_revision).await? {
+            Ok(Some(found.value))
+        } else {
+            Err(Error::Conflict { key })
+        }
     }
 
     /// All records of one kind. Other keys in the same directory are ignored.
@@ -430,7 +433,18 @@ impl Topology for Client {
     async fn remove_pooler(&self, global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {
         remove_from_cohort(global, shard, pooler).await?;
         root::check(global, &global.etcd()?).await?;
-        global.cell(&pooler.cell).await?.deregister(pooler).await
+        global.cell(&pooler.cell).await?.deregister(pooler).await.map(drop)
+    }
+
+    async fn register_again(&self, global: &Access, pooler: &Id) -> Result<(), Error> {
+        let cell = global.cell(&pooler.cell).await?;
+        let etcd = cell.etcd()?;
+        root::check(&cell, &etcd).await?;
+        if let Some(record) = cell.deregister(pooler).await? {
+            // If the pooler has registered meanwhile, its record stays.
+            etcd.put_if(&pooler_key(&cell.root, pooler), record, 0).await?;
+        }
+        Ok(())
     }
 
     async fn remove_from_cohort(

@@ -347,6 +347,7 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
         let is_astray = leader.is_some_and(|leader| observed.is_astray(leader));
         PoolerState {
             role: observed.rule().map(|_| role),
+            is_lost: observed.is_unreachable && observed.is_missing(),
             is_reader,
             is_astray,
             streaming: observed.streams() && !is_astray,

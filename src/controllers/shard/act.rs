@@ -17,7 +17,7 @@ use super::observe::Seen;
 use super::restore::{RestoreReport, while_paused};
 use super::superuser::{self, Review};
 use super::task::{Running, Task};
-use super::{failover, objects, status};
+use super::{failover, objects, returns, status};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
@@ -65,6 +65,7 @@ pub async fn act(
     if let Some(action) = decision.action.as_ref().filter(|action| action.is_planned()) {
         has_acted = attempt(shard, cx, pass, seen, action).await;
     }
+    returns::announce(shard, cx, &seen.state.roles).await;
     let (state, activity) = (&seen.state, if has_acted { Activity::Steps } else { decision.activity });
     let actor = Actor { shard, cx, state };
     for departure in &decision.departures {

@@ -14,6 +14,7 @@ use super::failover::memory::Failovers;
 use super::logins::CheckedLogins;
 use super::notices::Collations;
 use super::readiness::ReadySince;
+use super::returns::Lost;
 use super::superuser::memory::KnownPassword;
 use super::task::Task;
 use crate::controllers::runtime::reported::Reported;
@@ -45,6 +46,7 @@ pub(super) struct Remembered {
     pub logins: Option<CheckedLogins>,
     /// A role whose Secret has the hash of a password.
     pub role_with_hash: Option<String>,
+    pub lost: Lost,
     pub collations: Option<Collations>,
     /// Moment at which the certificate of pgBackRest was last valid.
     pub certificate_checked: Option<Moment>,

@@ -21,6 +21,7 @@ pub use warned::{a_cell_with_most_voters_stops_writes, the_quick_start_depends_o
 use crate::bench::{Bench, operator_is_scaled};
 use crate::cluster::Cluster;
 use crate::history::Clients;
+use crate::scenarios::handover;
 use crate::soak;
 use faults::{FAULTS, Fault, worker_of_primary};
 use table::Row;
@@ -98,6 +99,7 @@ async fn play(
 ) -> anyhow::Result<()> {
     for (number, &(fault, distance, lasts)) in (1..).zip(series) {
         let primary = worker_of_primary(&bench.node, cluster).await?;
+        let (former, _) = handover::next_turn(cluster).await?;
         let victim = (primary + distance) % WORKERS.len();
         let names = (bench.node.workers()[victim].name(), bench.node.workers()[primary].name());
         bench
@@ -110,6 +112,11 @@ async fn play(
         let anomalies = row.anomalies.clone();
         rows.push(row);
         ensure!(anomalies.is_empty(), "after fault {number}, {fault}: {anomalies:?}");
+        // The gateways had connections to the address that the pod has lost with its node.
+        if fault == Fault::Node(NodeFault::Killed) && victim == primary {
+            faults::make_primary(cluster, &former).await?;
+            clients.until_steady(&WORKERS).await.context("after the former primary has taken over again")?;
+        }
     }
     Ok(())
 }

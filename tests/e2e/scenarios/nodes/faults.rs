@@ -12,6 +12,7 @@ use testbed::{Direction, Node, NodeFault, Peers};
 use crate::bench::OPERATOR_NAMESPACE;
 use crate::cluster::Cluster;
 use crate::scenarios::failover::container;
+use crate::scenarios::handover;
 use crate::scenarios::rollout::all_are_replaced;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,6 +47,15 @@ pub fn worker_of(node: &Node, pod: &Pod) -> anyhow::Result<usize> {
 pub async fn worker_of_primary(node: &Node, cluster: &Cluster) -> anyhow::Result<usize> {
     let seen = cluster.ready().await?;
     worker_of(node, seen.primary().and_then(|pod| seen.pod(pod)).context("no primary")?)
+}
+
+/// Requests a switchover to a pod, unless it is the primary.
+pub async fn make_primary(cluster: &Cluster, pod: &str) -> anyhow::Result<()> {
+    let (from, _) = handover::next_turn(cluster).await?;
+    if from != pod {
+        handover::request(cluster, &from, pod).await?;
+    }
+    cluster.until("the pod is the primary", |seen| seen.primary() == Some(pod)).await.map(drop)
 }
 
 /// Drains one worker after another, as an upgrade of the nodes does. Only disruption budgets make it wait.
