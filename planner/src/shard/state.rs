@@ -11,6 +11,9 @@ use super::{Backups, Handovers};
 use crate::roles::{Role, Roles};
 use crate::{Moment, Reason};
 
+/// Time in which an orchestrator adds a ready instance to the cohort. After it, a repair may have to evict the instance.
+const JOINS_WITHIN: Duration = Duration::from_secs(45);
+
 /// The desired and the observed state of a shard.
 #[derive(Clone, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
@@ -222,6 +225,17 @@ impl ShardState {
     /// The pod with a name, unless it terminates.
     pub fn living(&self, name: &str) -> Option<&Pod> {
         self.pods.iter().find(|pod| pod.name == name && !pod.terminating)
+    }
+
+    /// True if a voter is missing, or has just become ready and is not in the cohort yet. Kubernetes counts it as soon as it
+    /// is ready. If a drain then evicts the only standby of the cohort, writes stop until that one is back.
+    pub fn awaits_voter(&self) -> bool {
+        let is_awaited = |name: &String| match self.living(name).filter(|pod| pod.serving) {
+            Some(pod) => pod.ready_for < JOINS_WITHIN && !self.roles.has_joined(name),
+            None => true,
+        };
+        self.roles.is_led()
+            && self.pod_names().iter().filter(|name| !self.roles.is_reader(name)).any(is_awaited)
     }
 
     /// True if something must be replaced or removed, or is in progress.

@@ -84,17 +84,16 @@ fn keep_instances(
             objects.filter(|(_, object)| object.has_label(labels::POOL, &pool.name)).map(|(key, _)| key),
         );
     }
-    if !state.has_work() && !state.pools.iter().any(|pool| state.defers_growth(pool)) {
-        return;
-    }
+    let is_changing = state.has_work() || state.pools.iter().any(|pool| state.defers_growth(pool));
+    let awaits_voter = state.awaits_voter();
     for manifest in &mut wanted.manifests {
         let is_set_of = |pool: &&Pool| manifest.resource.kind == "StatefulSet" && manifest.name == pool.set;
-        if let Some(replicas) =
-            state.pools.iter().find(is_set_of).and_then(|pool| decision.replicas.get(&pool.name))
-        {
+        let replicas = state.pools.iter().find(is_set_of).and_then(|pool| decision.replicas.get(&pool.name));
+        if let Some(replicas) = replicas.filter(|_| is_changing) {
             manifest.set_replicas(*replicas);
-        } else if manifest.resource.kind == "PodDisruptionBudget" {
-            *manifest = disruption_budget(shard, state.expected());
+        } else if manifest.resource.kind == "PodDisruptionBudget" && (is_changing || awaits_voter) {
+            // The budget allows one instance to be missing. So with one more, it allows no eviction.
+            *manifest = disruption_budget(shard, state.expected() + i32::from(awaits_voter));
         }
     }
 }

@@ -272,3 +272,28 @@ fn only_pods_that_serve_and_stay_are_registered_again() {
         assert_eq!(passes.at(0).unregistered, expected, "{what}");
     }
 }
+
+#[test]
+fn a_drain_waits_until_a_new_pod_is_in_the_cohort() {
+    let new = |shard: &mut ShardState| shard.named("a-0").ready_for = Duration::from_secs(2);
+    let outside = |shard: &mut ShardState| shard.member("a-0").in_cohort = false;
+    let reader = |shard: &mut ShardState| shard.member("a-0").is_reader = true;
+    let gone = |shard: &mut ShardState| shard.pods.retain(|pod| pod.name != "a-0");
+    let unled = |shard: &mut ShardState| shard.roles.primary = None;
+    let cases: [(&[Change], bool); 7] = [
+        (&[], false),
+        (&[gone], true),
+        (&[new, outside], true),
+        (&[new], false),
+        (&[outside], false),
+        (&[gone, reader], false),
+        (&[gone, unled], false),
+    ];
+    for (index, (changes, expected)) in cases.into_iter().enumerate() {
+        let mut shard = shard();
+        for change in changes {
+            change(&mut shard);
+        }
+        assert_eq!(shard.awaits_voter(), expected, "{index}");
+    }
+}
