@@ -309,7 +309,10 @@ fn is_leaf(owned: &Value) -> bool {
 fn collect_atomic(desired: &Value, live: &Value, path: &mut FieldPointer, unwanted: &mut Vec<String>) {
     match (desired, live) {
         (Value::Object(desired), Value::Object(live)) => {
-            for (key, live) in live.iter().filter(|(key, _)| !DEFAULTED.contains(&key.as_str())) {
+            // Kubernetes 1.30 prints some absent fields as null.
+            let is_set =
+                |(key, value): &(&String, &Value)| !DEFAULTED.contains(&key.as_str()) && !value.is_null();
+            for (key, live) in live.iter().filter(is_set) {
                 path.within(key, |path| match desired.get(key) {
                     Some(desired) => collect_atomic(desired, live, path, unwanted),
                     None => unwanted.push(path.pointer.clone()),

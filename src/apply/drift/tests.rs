@@ -37,6 +37,7 @@ fn a_key_added_to_a_map_with_one_owner_is_found() {
     };
     for (labels, added) in [
         (json!({ "a": "b" }), &[][..]),
+        (json!({ "a": "b", "absent": null }), &[]),
         (json!({ "a": "b", "extra": "label" }), &["/spec/selector/matchLabels/extra"]),
     ] {
         assert_eq!(Drift::between(&desired, &live(labels), "us").added, added);
