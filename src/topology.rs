@@ -22,6 +22,7 @@ mod owner;
 mod poolers;
 mod prefix;
 mod readers;
+mod records;
 mod registered;
 mod repair;
 mod roles;
