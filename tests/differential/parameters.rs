@@ -52,7 +52,7 @@ fn admit(manifest: &Value) -> (Report, String) {
     .unwrap()
 }
 
-/// What a server does with a file.
+/// The result of starting a server with a file.
 #[derive(Debug)]
 enum Outcome {
     /// The parameter has the written value.

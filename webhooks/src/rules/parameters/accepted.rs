@@ -39,6 +39,7 @@ const BY_POSTGRES: &[(&str, Accepted)] = &[
     ("bonjour", OneOf(&["off"])),
     ("commit_timestamp_buffers", MultipleOf(16.0)),
     ("createrole_self_grant", ListOf(&["inherit", "set"])),
+    ("lc_messages", Text(|value| !value.is_empty(), "is not a locale", "C")),
     ("local_preload_libraries", LIBRARIES),
     ("log_destination", ListOf(&["csvlog", "jsonlog", "stderr", "syslog"])),
     // Two segments of WAL.

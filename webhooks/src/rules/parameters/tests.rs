@@ -205,4 +205,5 @@ fn libraries_and_locales_missing_in_the_image_are_rejected() {
             (on("example.com/postgres:17", messages("de_DE.UTF-8")), &[]),
         ],
     );
+    create("P02", &[(messages("C"), &[]), (messages(""), &[&format!("Invalid {OWN}[lc_messages]")])]);
 }

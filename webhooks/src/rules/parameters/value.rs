@@ -46,7 +46,7 @@ enum Setting<'a> {
     Text(&'a str),
 }
 
-/// What is wrong with a value, and what to use instead.
+/// A problem of a value, and its remedy.
 type Objection = (&'static str, String);
 
 impl Parameter {
