@@ -137,7 +137,7 @@ impl ImpactCalculator {
         consequences.extend(removals(&before, &after, new, policy.or(of_etcd).unwrap_or_default()));
         consequences.extend(restarts(&before, &after, &reasons));
         for (part, before, after) in kept(&before, &after) {
-            consequences.extend(scaling(part, before, after, retention(new)));
+            consequences.extend(scaling(part, before, after, resolve::retention(&new.spec)));
             consequences.extend(growth(part, before, after));
         }
         consequences.sort();
@@ -145,10 +145,6 @@ impl ImpactCalculator {
         let typed = |(kind, text): Consequence| impact::Consequence { severity: kind.severity(), text };
         consequences.into_iter().map(typed).collect()
     }
-}
-
-fn retention(cluster: &MultigresCluster) -> RetentionPolicy {
-    cluster.spec.persistent_volume_claim_retention_policy.unwrap_or_default()
 }
 
 /// Describes the change of `workloadRevision`, if there is one.

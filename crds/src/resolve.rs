@@ -24,8 +24,8 @@ pub use backups::{
     default_backup_volume,
 };
 pub use children::{
-    children, children_without_shards, is_managed, orchestrators_per_cell, section_is_managed, shards,
-    topology_is_managed,
+    children, children_without_shards, is_managed, orchestrators_per_cell, retention, section_is_managed,
+    shards, topology_is_managed,
 };
 pub use collection::{ChildType, Children, Collected};
 pub use gateway::{claims_an_address, gateway, gateways_have_budget, reads_port};
@@ -33,7 +33,7 @@ pub use images::{image_name, image_tag, pgctld_image, pooler_image, postgres_ima
 pub use objects::{ObjectOrigin, each_child, each_object};
 pub use parameters::{
     LIMITS, Limit, MAX_CONNECTIONS, MAX_LOCKS, MAX_WAL_SENDERS, OTHER_CONNECTIONS, listed_name, log_sizes,
-    parameters, sizing,
+    parameters, sizing, written_parameter,
 };
 pub use placement::{placement, pool_placement};
 pub use pools::{

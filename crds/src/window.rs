@@ -3,7 +3,9 @@
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 
 use crate::schedule::Schedule;
-use crate::v1alpha1::{AVAILABLE, ChangePolicy, ChangeWindow, MultigresClusterStatus, STALLED, condition};
+use crate::v1alpha1::{
+    AVAILABLE, ChangePolicy, ChangeWindow, ChangesStatus, MultigresClusterStatus, STALLED, condition,
+};
 
 /// Time for which `startAt` also lets renewals and failbacks begin. Their controllers do not watch the cluster.
 const START_LASTS: SignedDuration = SignedDuration::from_mins(15);
@@ -61,7 +63,7 @@ impl ChangePolicy {
 impl MultigresClusterStatus {
     /// True if a change of the spec waits for a window.
     pub fn has_waiting_changes(&self) -> bool {
-        self.changes.as_ref().is_some_and(|changes| !changes.waiting.is_empty())
+        self.changes.as_ref().is_some_and(ChangesStatus::are_waiting)
     }
 }
 

@@ -102,7 +102,7 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     if paused(&cluster) {
         troubles.extend(pause_children(&cx, &uid).await);
     } else if troubles.is_empty() {
-        let waits = changes.as_ref().is_some_and(|changes| !changes.waiting.is_empty());
+        let waits = changes.as_ref().is_some_and(ChangesStatus::are_waiting);
         let held = if waits { &children.cell_topo_servers[..] } else { &[] };
         troubles.extend(internal_tls::ensure(&cluster, held, &cx).await.err());
         if troubles.is_empty() || internal_tls::may_start(&cluster, &cx) {

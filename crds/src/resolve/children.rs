@@ -52,6 +52,12 @@ pub fn children_without_shards(cluster: &MultigresCluster) -> Children {
     }
 }
 
+/// The retention policy that a cluster gives its children, with its defaults.
+pub fn retention(spec: &MultigresClusterSpec) -> RetentionPolicy {
+    let policy = spec.persistent_volume_claim_retention_policy.unwrap_or_default();
+    RetentionPolicy { when_deleted: Some(policy.deleted()), when_scaled: Some(policy.scaled()) }
+}
+
 /// True if the operator manages the topology server. `external` has precedence over `managed`.
 pub fn topology_is_managed(spec: &MultigresClusterSpec) -> bool {
     spec.global_topo_server.external.is_none() && is_managed(spec.global_topo_server.managed)
@@ -249,8 +255,7 @@ impl<'a> ChildResolver<'a> {
     }
 
     pub fn retention(&self) -> RetentionPolicy {
-        let policy = self.spec.persistent_volume_claim_retention_policy.unwrap_or_default();
-        RetentionPolicy { when_deleted: Some(policy.deleted()), when_scaled: Some(policy.scaled()) }
+        retention(self.spec)
     }
 
     fn labels(&self, component: Component) -> Labels {

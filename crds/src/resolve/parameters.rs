@@ -51,12 +51,12 @@ impl Limit {
 
     /// The value in a database.
     pub fn of(self, spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> i32 {
-        let written =
-            settings(spec, database).into_iter().flatten().find_map(|own| find(&own.parameters, self.name));
-        written.and_then(|(_, value)| integer(value)).unwrap_or(match sizing(spec, database) {
-            Sizing::Auto => self.sized,
-            Sizing::None => self.default,
-        })
+        written_parameter(spec, database, self.name).and_then(integer).unwrap_or(
+            match sizing(spec, database) {
+                Sizing::Auto => self.sized,
+                Sizing::None => self.default,
+            },
+        )
     }
 }
 
@@ -86,6 +86,16 @@ pub fn listed_name(name: &str) -> &str {
         "timezone" => "TimeZone",
         _ => name,
     }
+}
+
+/// The value that a database writes for a parameter, or else the one that is written for all databases.
+pub fn written_parameter<'a>(
+    spec: &'a MultigresClusterSpec,
+    database: &'a DatabaseTemplateSpec,
+    name: &str,
+) -> Option<&'a str> {
+    let written = settings(spec, database).into_iter().flatten().find_map(|own| find(&own.parameters, name));
+    written.map(|(_, value)| value.as_str())
 }
 
 /// The settings of a database, and those of all databases.

@@ -77,3 +77,10 @@ pub struct ChangesStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_window: Option<Time>,
 }
+
+impl ChangesStatus {
+    /// True if changes wait for a window.
+    pub fn are_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+}

@@ -12,8 +12,7 @@ use kube::ResourceExt;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{self, ChildType, Children};
 use multigres_crds::v1alpha1::{
-    ChangePolicy, ChangesStatus, MultiShardSpec, MultigresCluster, RetentionPolicy, ShardPool,
-    VolumeClaimTemplate,
+    ChangePolicy, ChangesStatus, MultiShardSpec, MultigresCluster, ShardPool, VolumeClaimTemplate,
 };
 use multigres_crds::{children_by, labels};
 use multigres_webhooks::knowledge::impact::{Severity, readable};
@@ -61,8 +60,7 @@ fn awaited(cluster: &MultigresCluster, policy: &ChangePolicy, now: Timestamp) ->
 fn meanwhile(cluster: &MultigresCluster, existing: &Children, wanted: &Children) -> Children {
     let mut held = children_by!(K => existing_and_missing::<K>(cluster, existing, wanted));
     // Also a part that leaves the spec must have the policy by then, or its volumes would follow the former one.
-    let policy = cluster.spec.persistent_volume_claim_retention_policy.unwrap_or_default();
-    let policy = RetentionPolicy { when_deleted: Some(policy.deleted()), when_scaled: Some(policy.scaled()) };
+    let policy = resolve::retention(&cluster.spec);
     for etcd in held.topo_server.iter_mut().chain(&mut held.cell_topo_servers) {
         etcd.spec.persistent_volume_claim_retention_policy = policy;
     }

@@ -1,6 +1,6 @@
 //! Warns about libraries that the source of a restore preloads, and the new database does not.
 
-use multigres_crds::parameter;
+use multigres_crds::resolve::written_parameter;
 use multigres_crds::v1alpha1::{DatabaseTemplateSpec, MultigresClusterSpec};
 
 use super::each_restore;
@@ -32,9 +32,7 @@ fn missing_libraries(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 fn preloaded(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Vec<String> {
-    let shared = spec.databases.as_ref().and_then(|databases| databases.postgresql.as_ref());
-    let mut settings = [database.postgresql.as_ref(), shared].into_iter().flatten();
-    let written = settings.find_map(|own| parameter::find(&own.parameters, "shared_preload_libraries"));
-    let files = written.and_then(|(_, value)| libraries(value)).unwrap_or_default();
+    let written = written_parameter(spec, database, "shared_preload_libraries");
+    let files = written.and_then(libraries).unwrap_or_default();
     files.iter().map(|file| library_name(file).to_owned()).collect()
 }
