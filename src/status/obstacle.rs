@@ -22,7 +22,7 @@ const REFUSALS: [(&[&str], &str); 6] = [
     (&["exceeded quota"], "Raise the ResourceQuota, or lower the resources in the spec"),
     (&["failed quota"], "Set these resources in the spec, or add a LimitRange with defaults"),
     (&["usage per", "ratio per"], "Set resources in the spec that the LimitRange allows"),
-    (&["security context constraint"], "On OpenShift, create the cluster with assignedUserIds: true"),
+    (&["security context constraint"], "On OpenShift, set assignedUserIds: true"),
     (&["PodSecurity"], "Let the security policy admit the pod; see docs/platforms.md"),
     (&["service account"], "Create the ServiceAccount, or correct serviceAccountName"),
 ];

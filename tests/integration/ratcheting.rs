@@ -102,8 +102,8 @@ async fn updates_of_terminating_objects_are_allowed() {
     ]);
 }
 
-/// An invalid update of the stored cluster, the field, and the message of the CRD.
-type Twin = (fn(&mut Value), &'static str, &'static str);
+/// An invalid update of the stored cluster, its field for admission and for the CRD, and the message of the CRD.
+type Twin = (fn(&mut Value), [&'static str; 2], &'static str);
 
 /// Each of these rules is in the CRD and in admission.
 #[tokio::test]
@@ -111,12 +111,15 @@ async fn the_crd_enforces_immutable_fields_without_admission() {
     const TWINS: &[Twin] = &[
         (
             |c| c["spec"]["globalTopoServer"]["rootPath"] = json!("/multigres/other"),
-            "spec.globalTopoServer.rootPath",
+            ["spec.globalTopoServer.rootPath"; 2],
             "rootPath cannot be changed: the topology would be lost",
         ),
         (
             |c| group(c)["partitioning"]["shards"] = json!(2),
-            "spec.databases.templates[1].spec.tableGroups[0].partitioning.shards",
+            [
+                "spec.databases.templates[1].spec.tableGroups[0].partitioning.shards",
+                "spec.databases.templates",
+            ],
             "shards cannot be changed: resharding is not implemented",
         ),
     ];
@@ -129,7 +132,7 @@ async fn the_crd_enforces_immutable_fields_without_admission() {
     let clusters = namespace.clusters();
     let mut cluster = sound();
     clusters.create(&cluster).await.allowed();
-    for (edit, field, _) in TWINS {
+    for (edit, [field, _], _) in TWINS {
         let mut changed = cluster.clone();
         edit(&mut changed);
         let answer = clusters.update_spec("sound", &changed["spec"]).await;
@@ -137,7 +140,7 @@ async fn the_crd_enforces_immutable_fields_without_admission() {
     }
 
     namespace.opt_out(true).await;
-    for (edit, field, message) in TWINS {
+    for (edit, [_, field], message) in TWINS {
         let mut changed = cluster.clone();
         edit(&mut changed);
         let answer = clusters.update_spec("sound", &changed["spec"]).await;

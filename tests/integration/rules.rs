@@ -378,9 +378,9 @@ async fn take_over_lease(installation: &Installation, term: usize) {
     kubectl.must_with_stdin(apply, &lease.to_string()).await.unwrap();
 }
 
-/// U07 reads from the status if there ever was data.
+/// The rules and the CRD read from the status if there ever was data.
 #[tokio::test]
-async fn the_major_version_may_change_before_initialization() {
+async fn immutable_fields_may_change_before_initialization() {
     let options = Options { controllers: false, ..Options::default() };
     let installation = Installation::start(options).await.unwrap();
     installation.end_operator().await.unwrap();
@@ -415,12 +415,30 @@ async fn the_major_version_may_change_before_initialization() {
         eventually("a cluster is made", create).await.unwrap();
         let status = json!({"status": {"databases": databases}});
         clusters.merge_subresource("status", &name, status).await.allowed();
-        let answer = clusters.update_spec(&name, &of_major(&name, "17")["spec"]).await;
+        let mut corrected = of_major(&name, "17");
+        corrected["spec"]["globalTopoServer"]["rootPath"] = json!(format!("/other/{name}"));
+        corrected["spec"]["assignedUserIds"] = json!(true);
+        units::default_database(&mut corrected, "full");
+        group(&mut corrected)["partitioning"]["shards"] = json!(2);
+        let answer = clusters.update_spec(&name, &corrected["spec"]).await;
         if is_allowed {
             answer.allowed();
         } else {
-            let message = "is PostgreSQL 17, which cannot read the data of 16";
-            answer.assert_invalid(&[("Forbidden", "spec.databases.images.postgres", message)]);
+            answer.assert_invalid(&[
+                ("Invalid", "spec.assignedUserIds", "cannot be changed"),
+                ("Invalid", "spec.databases.defaultDatabase", "cannot be changed"),
+                (
+                    "Forbidden",
+                    "spec.databases.images.postgres",
+                    "is PostgreSQL 17, which cannot read the data of 16",
+                ),
+                (
+                    "Invalid",
+                    "spec.databases.templates[1].spec.tableGroups[0].partitioning.shards",
+                    "cannot be changed",
+                ),
+                ("Invalid", "spec.globalTopoServer.rootPath", "cannot be changed"),
+            ]);
         }
     }
 }

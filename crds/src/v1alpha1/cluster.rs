@@ -16,6 +16,22 @@ use super::primaries::Switchover;
 use super::status::MultigresClusterStatus;
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
 
+/// The root path may be corrected only as long as the status says that no database has had data.
+const ROOT_PATH_STAYS: &str = "self.spec.globalTopoServer.rootPath == oldSelf.spec.globalTopoServer.rootPath \
+    || has(oldSelf.status) && has(oldSelf.status.databases) && oldSelf.status.databases.all(name, \
+    has(oldSelf.status.databases[name].initialized) && oldSelf.status.databases[name].initialized == 'False')";
+
+/// The same for the shards of each database. A search for each table group would exceed the cost that the API server
+/// allows, so only lists with the same names are compared.
+const SHARDS_STAY: &str = "!has(self.spec.databases) || !has(self.spec.databases.templates) \
+    || !has(oldSelf.spec.databases) || !has(oldSelf.spec.databases.templates) \
+    || self.spec.databases.templates.all(d, oldSelf.spec.databases.templates.all(o, \
+    o.name != d.name || !has(d.spec.tableGroups) || !has(o.spec.tableGroups) \
+    || d.spec.tableGroups.map(g, g.partitioning.shards) == o.spec.tableGroups.map(g, g.partitioning.shards) \
+    || d.spec.tableGroups.map(g, g.name) != o.spec.tableGroups.map(g, g.name) \
+    || has(oldSelf.status) && has(oldSelf.status.databases) && d.name in oldSelf.status.databases \
+    && has(oldSelf.status.databases[d.name].initialized) && oldSelf.status.databases[d.name].initialized == 'False'))";
+
 /// A PostgreSQL cluster: its databases, the cells (failure domains) in which they run, and the gateways to which
 /// clients connect.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -29,6 +45,12 @@ use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
     namespaced,
     status = "MultigresClusterStatus",
     derive = "PartialEq",
+    validation = Rule::new(ROOT_PATH_STAYS)
+        .message("rootPath cannot be changed: the topology would be lost")
+        .field_path(".spec.globalTopoServer.rootPath"),
+    validation = Rule::new(SHARDS_STAY)
+        .message("shards cannot be changed: resharding is not implemented")
+        .field_path(".spec.databases.templates"),
     doc = "A PostgreSQL cluster: its databases, the cells (failure domains) in which they run, and the gateways to which clients connect.",
     printcolumn(
         name = "Ready",
@@ -91,7 +113,7 @@ pub struct MultigresClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_pull_policy: Option<ImagePullPolicy>,
     /// Leaves the user and group ids of all pods to a platform that assigns them, such as OpenShift. It cannot be changed
-    /// later. Default: false, and the pods run as 999.
+    /// once there is data. Default: false, and the pods run as 999.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub assigned_user_ids: Option<bool>,
     /// Keeps or deletes the volumes of data, backups and etcd. By default, they are kept.
@@ -194,15 +216,14 @@ pub struct ClusterTls {
 }
 
 /// The topology server: an etcd through which the components of the cluster find each other.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GlobalTopoServer {
     /// If true, the operator creates and manages an etcd. Default: true, unless `external` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub managed: Option<bool>,
-    /// The key prefix of this cluster's topology, for example `/multigres/global`. Cannot be changed.
+    /// The key prefix of this cluster's topology, for example `/multigres/global`. Cannot be changed once there is data.
     #[schemars(length(min = 1, max = 200))]
-    #[x_kube(validation = ("self == oldSelf", "rootPath cannot be changed: the topology would be lost"))]
     pub root_path: String,
     /// The etcd that the operator creates if `managed` is true.
     #[serde(default, skip_serializing_if = "Option::is_none")]

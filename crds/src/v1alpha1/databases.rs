@@ -22,7 +22,8 @@ pub struct DatabasesSection {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub managed: Option<bool>,
     /// The database that the gateways of the cells serve, if its table group `default` has one shard. Every other
-    /// shard gets gateways and orchestrators of its own. Default: the first such database. Cannot be changed.
+    /// shard gets gateways and orchestrators of its own. Default: the first such database. Cannot be changed once
+    /// there is data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     // The schema does not allow null, which would keep the mutating webhook from setting the field.
     #[schemars(with = "String", length(min = 1, max = 63))]
@@ -279,11 +280,10 @@ pub struct TableGroup {
 }
 
 /// Partitioning of a table group into shards.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Partitioning {
-    /// Number of shards, of equal key ranges. Cannot be changed.
+    /// Number of shards, of equal key ranges. Cannot be changed once there is data.
     #[schemars(range(min = 1, max = 64))]
-    #[x_kube(validation = ("self == oldSelf", "shards cannot be changed: resharding is not implemented"))]
     pub shards: i32,
 }
 

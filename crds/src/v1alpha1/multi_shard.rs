@@ -369,7 +369,7 @@ pub struct MultiShardStatus {
     #[serde(default)]
     pub serving_writes: Truth,
     /// `True` permanently once the shard has been initialized with data, and `False` only if it is certain that it
-    /// has not. While it is `False`, the major version of PostgreSQL can be changed.
+    /// has not. While it is `False`, immutable fields can be corrected.
     #[serde(default)]
     pub initialized: Truth,
     /// The pod of the primary, if it is known.

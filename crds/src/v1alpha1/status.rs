@@ -186,7 +186,7 @@ pub struct DatabaseStatus {
     #[serde(default)]
     pub serving_writes: Truth,
     /// `True` permanently once any shard has been initialized with data, and `False` only if it is certain that
-    /// none has. While it is `False`, the major version of PostgreSQL can be changed.
+    /// none has. While it is `False`, immutable fields can be corrected.
     #[serde(default)]
     pub initialized: Truth,
     /// The shard map: the address of each shard for clients.

@@ -14,6 +14,7 @@ use kube::api::{Api, DeleteParams, ListParams, Patch, Preconditions, Propagation
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::quantity::Quantity;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
 use multigres_planner::shard::Growth;
@@ -152,12 +153,32 @@ pub fn growing(shard: &MultiShard, cx: &Context) -> Option<Growth> {
     })
 }
 
-/// True if all volumes of a shard were created after it, so they cannot have data of an earlier one. False if
-/// backups are in a bucket, whose content is unknown.
+/// True if all volumes of a shard were created after it, so they cannot have data of an earlier one.
 pub fn are_new(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> bool {
-    let created = shard.creation_timestamp().map(|time| time.0);
-    shard.spec.backup.filesystem.is_some()
-        && created.is_some_and(|time| are_all_since(time, &expected_claims(manifests), &of_shard(shard, cx)))
+    empty_since(shard)
+        .is_some_and(|time| are_all_since(time, &expected_claims(manifests), &of_shard(shard, cx)))
+}
+
+/// True if Kubernetes starts no instance of a new shard, and none has ever had a volume. The topology may not run either.
+pub fn were_never_used(shard: &MultiShard, cx: &Context) -> bool {
+    let is_held_up =
+        cx.children.obstacles.get(shard.uid_str()).is_some_and(|(_, obstacle)| obstacle.is_some());
+    is_held_up && empty_since(shard).is_some_and(|time| are_unbound_since(time, &of_shard(shard, cx)))
+}
+
+/// The creation of a shard. None if its instances could start from earlier backups in a bucket.
+fn empty_since(shard: &MultiShard) -> Option<Timestamp> {
+    let is_checked = shard.spec.pods.has(Feature::BucketCheck) && shard.spec.restore_from.is_none();
+    Some(shard.creation_timestamp()?.0).filter(|_| shard.spec.backup.filesystem.is_some() || is_checked)
+}
+
+/// True if there are claims for data, none of them is bound, and all claims were created after this time. A StatefulSet
+/// creates no further claim after its first pod was refused.
+fn are_unbound_since(time: Timestamp, seen: &[(ObjectKey, Observed)]) -> bool {
+    let mut data = seen.iter().filter(|(_, claim)| claim.labels.get(labels::POOL).is_some()).peekable();
+    data.peek().is_some()
+        && data.all(|(_, seen)| seen.claim.as_ref().is_some_and(|claim| !claim.bound))
+        && are_all_since(time, &[], seen)
 }
 
 /// True if all expected claims are cached, and all cached ones were created after this time. A claim that is not
@@ -392,5 +413,16 @@ mod tests {
         // A claim that is not cached may be an old one.
         let all_but_one: Vec<_> = expected[1..].iter().map(|name| seen(name, Some(since))).collect();
         assert!(!are_all_since(made, &expected, &all_but_one));
+
+        let data = |at: &str, bound: bool| {
+            let (key, mut observed) = seen("data-set-0", Some(at));
+            observed.claim.as_mut().unwrap().bound = bound;
+            (key, observed)
+        };
+        assert!(are_unbound_since(made, &[data(since, false), seen("backup", Some(since))]));
+        assert!(!are_unbound_since(made, &[data(since, false), seen("backup", Some(before))]));
+        assert!(!are_unbound_since(made, &[data(since, false), data(since, true)]));
+        assert!(!are_unbound_since(made, &[data(before, false)]));
+        assert!(!are_unbound_since(made, &[seen("backup", Some(since))]));
     }
 }

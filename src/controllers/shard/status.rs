@@ -139,8 +139,9 @@ pub fn initialized(shard: &MultiShard, cx: &Context, state: &ShardState, manifes
     if had_data {
         return Truth::True;
     }
-    let nothing_runs = state.roles.initialized == Truth::False && !state.pods.iter().any(|pod| pod.ready);
-    if nothing_runs && volumes::are_new(shard, cx, manifests) { Truth::False } else { Truth::Unknown }
+    let has_not_run = state.roles.initialized == Truth::False && volumes::are_new(shard, cx, manifests)
+        || volumes::were_never_used(shard, cx);
+    if has_not_run && !state.pods.iter().any(|pod| pod.ready) { Truth::False } else { Truth::Unknown }
 }
 
 /// The status of a shard.

@@ -8,6 +8,7 @@ mod cell_etcd;
 mod certificates;
 mod clients;
 mod copies;
+mod corrections;
 mod etcd;
 pub mod external;
 pub mod failover;
@@ -206,6 +207,7 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(repository::backups_move_to_a_bucket, "Backups move from a volume to a bucket"),
     long!(copies::a_slow_restore_shows_its_progress, "The Job of a restore is slow"),
     long!(copies::copies_are_compared, "The speed of copies, and that of plain pgBackRest"),
+    long!(corrections::a_cluster_without_data_is_corrected, "Immutable fields change before there is data"),
     long!(new_bucket::an_unusable_bucket_is_reported, "A new database cannot use its bucket"),
     long!(
         external::the_full_form_runs_on_external_topologies,

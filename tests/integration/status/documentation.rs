@@ -55,8 +55,8 @@ changes. If a pooler is too busy to answer and nothing else has changed, the sta
 five seconds.
 
 `initialized` of a database becomes `True` as soon as a pooler has data, and stays so. It is `False` only if no pooler
-has ever registered and every volume of the shard, including the backup volume, exists and is not older than the shard.
-Then there are no data yet, and the major version of PostgreSQL can still change.
+has ever registered or had a volume, and no claim of the shard is older than the shard. With a bucket, this needs revision 5.
+Then there are no data yet, and [immutable fields can be corrected](troubleshooting.md#correcting-a-new-cluster).
 
 ## Remedies
 

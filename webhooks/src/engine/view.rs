@@ -11,7 +11,7 @@ use multigres_crds::resolve::{
 };
 use multigres_crds::v1alpha1::{
     CellTemplate, DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster, MultigresClusterSpec, Pool,
-    ShortPool, TableGroup, VolumeClaimTemplate,
+    ShortPool, TableGroup, Truth, VolumeClaimTemplate,
 };
 
 use crate::document::path::{FieldPath, Path, PathSet};
@@ -101,6 +101,22 @@ impl<'a> View<'a> {
             Some(location) => Some(&location.filesystem.as_ref()?.volume_claim_template),
             None => Some(self.default_backup_volume()),
         }
+    }
+
+    /// True if a database may have data. Only the status can exclude this, because volumes exist before the data, and
+    /// backups exist longer.
+    pub(crate) fn may_have_data(&self, database: &str) -> bool {
+        let said = self.cluster.status.as_ref().and_then(|status| status.databases.get(database));
+        said.is_none_or(|status| status.initialized != Truth::False)
+    }
+
+    /// True if the operator manages the databases, and the status says that none of them has had data.
+    pub(crate) fn is_before_data(&self) -> bool {
+        let reported = self.cluster.status.iter().flat_map(|status| status.databases.keys());
+        let mut names = self.databases.iter().map(|database| &database.template.name).chain(reported);
+        section_is_managed(self.spec(), ChildKind::MultiShard)
+            && !self.databases.is_empty()
+            && !names.any(|name| self.may_have_data(name))
     }
 
     /// True if all values at a path are known.

@@ -15,7 +15,6 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::View;
 use crate::report::{Reason, and_more, quote};
-use crate::rules::postgres_version::may_have_data;
 use crate::rules::volumes::manages_databases;
 
 const BACKUP: Path<'static> = Path::new("spec.backup");
@@ -63,7 +62,7 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let can_move = has(old, Feature::MovableRepository) && has(&cx.new, Feature::MovableRepository);
     let mut moves: Vec<(String, String)> = Vec::new();
     cx.new.each_kept_database(old, |path, database, before| {
-        if !may_have_data(old, &database.template.name) {
+        if !old.may_have_data(&database.template.name) {
             return;
         }
         let (new, before) = (&database.template.spec, &before.template.spec);

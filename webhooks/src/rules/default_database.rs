@@ -40,7 +40,8 @@ fn names_a_database(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// `defaultDatabase` cannot change, since a gateway never forgets the primary of a database that it has served.
+    /// `defaultDatabase` cannot change once a database may have data, since a gateway never forgets the primary that it
+    /// has served.
     U16 = cluster: stays
 );
 
@@ -48,7 +49,9 @@ fn stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let Some(before) = cx.old.as_ref().and_then(|old| default_database(old.spec())) else { return };
     let Some(databases) = &cx.new.spec().databases else { return };
     let new = databases.default_database.as_deref();
-    if new != Some(before) {
+    let exists = cx.new.databases.iter().any(|database| Some(database.template.name.as_str()) == new);
+    let is_correction = exists && cx.old.as_ref().is_some_and(View::is_before_data);
+    if new != Some(before) && !is_correction {
         let (before, new) = (quote(before), new.map_or_else(|| "none".to_owned(), quote));
         let message = format!(
             "cannot be changed from {before} to {new}: the gateways of the cells can serve only one database, ever; set \

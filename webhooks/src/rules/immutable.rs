@@ -1,6 +1,6 @@
-//! Rules for fields that an update cannot change.
+//! Rules for fields that an update can change only before there is data.
 
-use multigres_crds::resolve::internal_tls;
+use multigres_crds::resolve::{internal_tls, topology_is_managed};
 
 use crate::document::path::Path;
 use crate::engine::findings::Reporter;
@@ -9,13 +9,13 @@ use crate::engine::view::View;
 use crate::report::{Reason, quote};
 
 rule!(
-    /// The global root path cannot change, since the topology would be lost.
+    /// The global root path cannot change once a database may have data, since the topology would be lost.
     U01 in the CRD = cluster: root_path_stays
 );
 
 fn root_path_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     const PATH: Path<'_> = Path::new("spec.globalTopoServer.rootPath");
-    let Some(old) = &cx.old else { return };
+    let Some(old) = cx.old.as_ref().filter(|old| !old.is_before_data()) else { return };
     let root = |view: &View<'_>| view.spec().global_topo_server.root_path.clone();
     let (new_root, old_root) = (root(&cx.new), root(old));
     if new_root != old_root && old.knows(&PATH) {
@@ -29,17 +29,18 @@ fn root_path_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// The number of shards of a table group cannot change, since resharding is not implemented.
+    /// The number of shards cannot change once the database may have data, since resharding is not implemented. The
+    /// CRD checks this only if the list of its table groups stays.
     U04 in the CRD = cluster: shards_stay
 );
 
 fn shards_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let Some(old) = &cx.old else { return };
-    cx.new.each_kept_database(old, |path, database, old| {
+    cx.new.each_kept_database(old, |path, database, before| {
         let spec = path.field("spec");
         for group in &database.groups {
-            let Some(before) = old.group(group.name) else { continue };
-            if before.shards == group.shards {
+            let Some(before) = before.group(group.name) else { continue };
+            if before.shards == group.shards || !old.may_have_data(&database.template.name) {
                 continue;
             }
             let message = format!(
@@ -59,7 +60,8 @@ fn shards_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// TLS between the components cannot be turned on or off, since a component speaks either TLS or plain text.
+    /// TLS between the components cannot be turned on or off once a database may have data, or with a managed etcd,
+    /// since a component speaks either TLS or plain text.
     U14 = cluster: internal_tls_stays
 );
 
@@ -67,17 +69,30 @@ fn internal_tls_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     const PATH: Path<'_> = Path::new("spec.tls.internal");
     let Some(old) = cx.old.as_ref().filter(|old| old.knows(&PATH)) else { return };
     let [new, before] = [&cx.new, old].map(|view| internal_tls(view.cluster).is_some());
-    if new != before {
-        let message = format!(
-            "cannot be changed from {before} to {new}: components that already have it would not reach the others; set it \
-             back to {before}, or restore the databases into a new cluster (restoreFrom)"
-        );
-        report.error(&PATH, Reason::Invalid, new, message);
+    if new == before {
+        return;
     }
+    let (cause, remedy) = if !old.is_before_data() {
+        (
+            "components that already have it would not reach the others",
+            "restore the databases into a new cluster (restoreFrom)",
+        )
+    } else if topology_is_managed(old.spec()) || old.cell_etcds().next().is_some() {
+        (
+            "the members of etcd have stored their addresses",
+            "delete the cluster and its claims, which have no data, and create it again",
+        )
+    } else {
+        return;
+    };
+    let message =
+        format!("cannot be changed from {before} to {new}: {cause}; set it back to {before}, or {remedy}");
+    report.error(&PATH, Reason::Invalid, new, message);
 }
 
 rule!(
-    /// `assignedUserIds` cannot be turned on or off, since the files on the volumes belong to the user that wrote them.
+    /// `assignedUserIds` cannot be turned on or off once a database may have data, since the files on the volumes belong
+    /// to the user that wrote them.
     U20 = cluster: user_ids_stay
 );
 
@@ -85,7 +100,9 @@ fn user_ids_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     const PATH: Path<'_> = Path::new("spec.assignedUserIds");
     let Some(old) = cx.old.as_ref().filter(|old| old.knows(&PATH)) else { return };
     let [new, before] = [&cx.new, old].map(|view| view.spec().assigned_user_ids == Some(true));
-    if new != before {
+    if new != before && old.is_before_data() {
+        report.warn("assignedUserIds changes: if a pod has run as the former user and cannot open its volume, delete its claim");
+    } else if new != before {
         let message = format!(
             "cannot be changed from {before} to {new}: another user could not open the volumes; set it back to {before}, \
              or create a new cluster, with restoreFrom if this one has data"
@@ -96,10 +113,13 @@ fn user_ids_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use std::slice;
 
-    use crate::engine::testing::update;
-    use crate::testing::{FULL, SHORT, edit, volume};
+    use serde_json::{Value, json};
+
+    use crate::engine::testing::{found, update};
+    use crate::knowledge::lookup::Offline;
+    use crate::testing::{FULL, SHORT, edit, edited, small, volume};
 
     const GLOBAL: &str = "/spec/globalTopoServer";
 
@@ -121,6 +141,45 @@ mod tests {
                 ),
             ],
         );
+    }
+
+    #[test]
+    fn fields_can_be_corrected_before_there_is_data() {
+        let status = |short: &str, full: &str| {
+            edit(
+                "",
+                "/status",
+                json!({"databases": {"short": {"initialized": short}, "full": {"initialized": full}}}),
+            )
+        };
+        let external = |address: &str| edit(GLOBAL, "/external", json!({"address": address}));
+        let of_databases = |pointer, value| edit("/spec/databases", pointer, value);
+        let corrections = [
+            ("U01", edit(GLOBAL, "/rootPath", json!("/other"))),
+            ("U02", external("other:2379")),
+            ("U04", edit(FULL, "/spec/tableGroups/0/partitioning/shards", json!(2))),
+            ("U14", edit("/spec", "/tls", json!({"internal": true}))),
+            ("U16", of_databases("/defaultDatabase", json!("full"))),
+            ("U20", edit("/spec", "/assignedUserIds", json!(true))),
+        ];
+        let cluster =
+            edited(small(), &[external("etcd:2379"), of_databases("/defaultDatabase", json!("short"))]);
+        for (rule, correction) in corrections {
+            let is_refused = |old: &Value| {
+                let found =
+                    found(rule, &edited(old.clone(), slice::from_ref(&correction)), Some(old), &Offline);
+                found.iter().any(|line| line.starts_with("Invalid ") || line.starts_with("Forbidden "))
+            };
+            let with = |short, full| edited(cluster.clone(), &[status(short, full)]);
+            assert!(!is_refused(&with("False", "False")), "{rule}");
+            for full in ["True", "Unknown"] {
+                assert!(is_refused(&with("False", full)), "{rule} {full}");
+            }
+            // Only the number of shards concerns a single database.
+            assert_eq!(is_refused(&with("True", "False")), rule != "U04", "{rule}");
+            let with_managed_etcd = edited(with("False", "False"), &[edit(GLOBAL, "/external", json!(null))]);
+            assert_eq!(is_refused(&with_managed_etcd), rule == "U14", "{rule}");
+        }
     }
 
     #[test]

@@ -36,7 +36,7 @@ pub(super) fn each_changed_image(cx: &ClusterContext<'_>, report: &mut Reporter<
     let Some(old) = cx.old.as_ref().filter(|old| managed && manages_databases(old)) else { return };
     let mut told = BTreeSet::new();
     cx.new.each_kept_database(old, |_, database, before| {
-        if !may_have_data(old, &database.template.name) {
+        if !old.may_have_data(&database.template.name) {
             return;
         }
         for (group, pool) in
@@ -63,13 +63,6 @@ pub(super) fn each_changed_image(cx: &ClusterContext<'_>, report: &mut Reporter<
 /// The PostgreSQL image of a pool.
 fn image<'a>(view: &View<'a>, database: &Database<'a>, pool: &PoolSource<'a>) -> PostgresImage<'a> {
     PostgresImage::of(view.spec(), &database.template.spec, pool)
-}
-
-/// True if the database may have data. Only the status can exclude this, because volumes exist before the data, and
-/// backups exist longer.
-pub(super) fn may_have_data(old: &View<'_>, database: &str) -> bool {
-    let said = old.cluster.status.as_ref().and_then(|status| status.databases.get(database));
-    said.is_none_or(|status| status.initialized != Truth::False)
 }
 
 fn compare(path: FieldPath, was: PostgresImage<'_>, is: PostgresImage<'_>, report: &mut Reporter<'_>) {

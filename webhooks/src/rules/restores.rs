@@ -26,7 +26,6 @@ use crate::knowledge::lookup::Known;
 use crate::report::{Reason, quote};
 use crate::rules::images::PostgresImage;
 use crate::rules::names::problem_with_database;
-use crate::rules::postgres_version::may_have_data;
 use crate::rules::requested_backups::{Missing, missing};
 use crate::rules::standalone::is_key_range;
 use crate::rules::volumes::{Volumes, manages_databases};
@@ -99,7 +98,7 @@ fn each_restore(cx: &ClusterContext<'_>, mut f: impl FnMut(&Path<'_>, &Restore<'
 
 /// True unless a database is new, or is known never to have had data.
 fn has_data(old: &View<'_>, name: &str) -> bool {
-    old.databases.iter().any(|database| database.template.name == name) && may_have_data(old, name)
+    old.databases.iter().any(|database| database.template.name == name) && old.may_have_data(name)
 }
 
 rule!(
@@ -301,7 +300,7 @@ fn data_is_kept(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         }
         // Without a restore to wait for, its instances were created at once.
         let is_made = former.is_none() && old.spec().paused != Some(true);
-        let problem = match (may_have_data(old, name), is_made) {
+        let problem = match (old.may_have_data(name), is_made) {
             (true, _) => "has data, which a restore never replaces",
             (false, true) => "has volumes already, which a restore never replaces",
             (false, false) => return,

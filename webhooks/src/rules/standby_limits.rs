@@ -12,7 +12,6 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::report::Reason;
 use crate::rules::parameters::{OF_SHARD, SHARED};
-use crate::rules::postgres_version::may_have_data;
 use crate::rules::volumes::manages_databases;
 
 rule!(
@@ -30,7 +29,7 @@ fn limits_rise(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let mut told = BTreeSet::new();
     cx.new.each_kept_database(old, |path, database, before| {
         let (path, own) = (path.field("spec.postgresql"), database.template.spec.postgresql.as_ref());
-        if !cx.new.knows(&path) || !may_have_data(old, &database.template.name) {
+        if !cx.new.knows(&path) || !old.may_have_data(&database.template.name) {
             return;
         }
         for limit in LIMITS {

@@ -6,7 +6,7 @@ use multigres_crds::address::{self, Endpoint};
 use multigres_crds::kind::ChildKind;
 use multigres_crds::names;
 use multigres_crds::resolve::{cell_root, global_endpoints, section_is_managed};
-use multigres_crds::v1alpha1::{CellTemplate, TopologyReference};
+use multigres_crds::v1alpha1::{CellTemplate, TopologyReference, Truth};
 
 use crate::document::path::Path;
 use crate::engine::findings::Reporter;
@@ -17,12 +17,14 @@ use crate::report::{Reason, quote};
 const GLOBAL: Path<'static> = Path::new("spec.globalTopoServer");
 
 rule!(
-    /// The topology stays on the same etcd while the cluster has databases, since their records would be lost.
+    /// The topology stays on the same etcd while a database may have data, since its records would be lost.
     U02 = cluster: global_stays, child: topologies_stay
 );
 
 fn global_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let Some(old) = cx.old.as_ref().filter(|old| !old.databases.is_empty()) else { return };
+    let Some(old) = cx.old.as_ref().filter(|old| !old.databases.is_empty() && !old.is_before_data()) else {
+        return;
+    };
     let external = GLOBAL.field("external");
     let known = |view: &View<'_>| view.knows(&external) && view.knows(&GLOBAL.field("managedSpec.replicas"));
     if known(old)
@@ -52,7 +54,7 @@ fn moves(old: &BTreeSet<Endpoint>, new: &BTreeSet<Endpoint>) -> bool {
 }
 
 fn topologies_stay(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    let Some(old) = &cx.old else { return };
+    let Some(old) = cx.old.as_ref().filter(|old| old.initialized != Truth::False) else { return };
     let before: HashMap<&str, &TopologyReference> = old.spec.fields().topologies().into_iter().collect();
     let endpoints = |topology: &TopologyReference| address::endpoints(&topology.address, cx.new.namespace);
     for (at, new) in cx.new.spec.fields().topologies() {
@@ -82,6 +84,12 @@ rule!(
 fn cells_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let is_managed = |view: &View<'_>| section_is_managed(view.spec(), ChildKind::MultiCell);
     let Some(old) = cx.old.as_ref().filter(|old| is_managed(old) && is_managed(&cx.new)) else { return };
+    // With another root, every component restarts, and reads only new records.
+    if old.is_before_data()
+        && old.spec().global_topo_server.root_path != cx.new.spec().global_topo_server.root_path
+    {
+        return;
+    }
     let used: BTreeSet<&str> = old.pools().map(|(_, pool)| pool.cell).collect();
     let before: HashMap<&str, &CellTemplate> =
         old.spec().cells.templates.iter().map(|cell| (cell.name.as_str(), cell)).collect();

@@ -674,7 +674,7 @@ spec:
               assignedUserIds:
                 description: |-
                   Leaves the user and group ids of all pods to a platform that assigns them, such as OpenShift. It cannot be changed
-                  later. Default: false, and the pods run as 999.
+                  once there is data. Default: false, and the pods run as 999.
                 nullable: true
                 type: boolean
               backup:
@@ -1773,7 +1773,8 @@ spec:
                   defaultDatabase:
                     description: |-
                       The database that the gateways of the cells serve, if its table group `default` has one shard. Every other
-                      shard gets gateways and orchestrators of its own. Default: the first such database. Cannot be changed.
+                      shard gets gateways and orchestrators of its own. Default: the first such database. Cannot be changed once
+                      there is data.
                     maxLength: 63
                     minLength: 1
                     type: string
@@ -3910,14 +3911,11 @@ spec:
                                     description: Partitioning of the table group into shards.
                                     properties:
                                       shards:
-                                        description: Number of shards, of equal key ranges. Cannot be changed.
+                                        description: Number of shards, of equal key ranges. Cannot be changed once there is data.
                                         format: int32
                                         maximum: 64.0
                                         minimum: 1.0
                                         type: integer
-                                        x-kubernetes-validations:
-                                        - message: "shards cannot be changed: resharding is not implemented"
-                                          rule: self == oldSelf
                                     required:
                                     - shards
                                     type: object
@@ -5372,13 +5370,10 @@ spec:
                         type: string
                     type: object
                   rootPath:
-                    description: The key prefix of this cluster's topology, for example `/multigres/global`. Cannot be changed.
+                    description: The key prefix of this cluster's topology, for example `/multigres/global`. Cannot be changed once there is data.
                     maxLength: 200
                     minLength: 1
                     type: string
-                    x-kubernetes-validations:
-                    - message: "rootPath cannot be changed: the topology would be lost"
-                      rule: self == oldSelf
                 required:
                 - rootPath
                 type: object
@@ -6526,7 +6521,7 @@ spec:
                     initialized:
                       description: |-
                         `True` permanently once any shard has been initialized with data, and `False` only if it is certain that
-                        none has. While it is `False`, the major version of PostgreSQL can be changed.
+                        none has. While it is `False`, immutable fields can be corrected.
                       enum:
                       - "True"
                       - "False"
@@ -6668,6 +6663,13 @@ spec:
         - spec
         title: MultigresCluster
         type: object
+        x-kubernetes-validations:
+        - fieldPath: .spec.globalTopoServer.rootPath
+          message: "rootPath cannot be changed: the topology would be lost"
+          rule: self.spec.globalTopoServer.rootPath == oldSelf.spec.globalTopoServer.rootPath || has(oldSelf.status) && has(oldSelf.status.databases) && oldSelf.status.databases.all(name, has(oldSelf.status.databases[name].initialized) && oldSelf.status.databases[name].initialized == 'False')
+        - fieldPath: .spec.databases.templates
+          message: "shards cannot be changed: resharding is not implemented"
+          rule: "!has(self.spec.databases) || !has(self.spec.databases.templates) || !has(oldSelf.spec.databases) || !has(oldSelf.spec.databases.templates) || self.spec.databases.templates.all(d, oldSelf.spec.databases.templates.all(o, o.name != d.name || !has(d.spec.tableGroups) || !has(o.spec.tableGroups) || d.spec.tableGroups.map(g, g.partitioning.shards) == o.spec.tableGroups.map(g, g.partitioning.shards) || d.spec.tableGroups.map(g, g.name) != o.spec.tableGroups.map(g, g.name) || has(oldSelf.status) && has(oldSelf.status.databases) && d.name in oldSelf.status.databases && has(oldSelf.status.databases[d.name].initialized) && oldSelf.status.databases[d.name].initialized == 'False'))"
     served: true
     storage: true
     subresources:

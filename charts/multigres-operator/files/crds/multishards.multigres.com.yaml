@@ -1929,7 +1929,7 @@ spec:
               initialized:
                 description: |-
                   `True` permanently once the shard has been initialized with data, and `False` only if it is certain that it
-                  has not. While it is `False`, the major version of PostgreSQL can be changed.
+                  has not. While it is `False`, immutable fields can be corrected.
                 enum:
                 - "True"
                 - "False"

@@ -14,7 +14,6 @@ use crate::engine::rule::ClusterContext;
 use crate::engine::view::{Database, View};
 use crate::knowledge::lookup::{Claim, Known};
 use crate::report::{Reason, quote};
-use crate::rules::postgres_version::may_have_data;
 use crate::rules::text::{advice, count};
 
 /// Number of shards of a database.
@@ -162,7 +161,7 @@ pub(super) fn stay_together(
     let message = if from == former {
         let mut groups = database.groups.iter().map(|group| group.name);
         let added = groups.find(|group| before.groups.iter().all(|other| other.name != *group));
-        added.filter(|_| may_have_data(old, name)).map(|group| {
+        added.filter(|_| old.may_have_data(name)).map(|group| {
             format!("would restore the new table group {} later than the others; remove it", quote(group))
         })
     } else {
