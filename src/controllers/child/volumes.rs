@@ -15,7 +15,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::quantity::Quantity;
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::MultiShard;
+use multigres_crds::v1alpha1::{MultiShard, Truth};
 use multigres_planner::Reason;
 use multigres_planner::shard::Growth;
 use serde_json::json;
@@ -163,7 +163,10 @@ pub fn are_new(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> bool
 pub fn were_never_used(shard: &MultiShard, cx: &Context) -> bool {
     let is_held_up =
         cx.children.obstacles.get(shard.uid_str()).is_some_and(|(_, obstacle)| obstacle.is_some());
-    is_held_up && empty_since(shard).is_some_and(|time| are_unbound_since(time, &of_shard(shard, cx)))
+    // A restarted operator does not know the obstacle yet.
+    let is_said = shard.status.as_ref().is_some_and(|status| status.initialized == Truth::False);
+    (is_held_up || is_said)
+        && empty_since(shard).is_some_and(|time| are_unbound_since(time, &of_shard(shard, cx)))
 }
 
 /// The creation of a shard. None if its instances could start from earlier backups in a bucket.
