@@ -88,6 +88,8 @@ pub enum Feature {
     ExporterRequests,
     /// An image that should have pgctld, but is not named after it, is checked before an instance starts.
     PgctldCheck,
+    /// Gateways and orchestrators notice that the node at the other end of an idle connection has died.
+    Keepalives,
 }
 
 impl Feature {
@@ -121,7 +123,8 @@ impl Feature {
             | Self::SharedNode
             | Self::NoMesh
             | Self::ExporterRequests
-            | Self::PgctldCheck => REVISION_6,
+            | Self::PgctldCheck
+            | Self::Keepalives => REVISION_6,
         }
     }
 

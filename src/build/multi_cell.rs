@@ -12,7 +12,7 @@ use multigres_crds::{defaults, names};
 use super::container::{ComponentContainer, port, with_read_only_root};
 use super::object::{deployment, metadata, one_may_be_missing, service, service_port, unless_empty};
 use super::observability::with_metrics;
-use super::pod::{Pod, annotate, renewed, spread_each_template};
+use super::pod::{Pod, add_keepalives, annotate, renewed, spread_each_template};
 use super::ports::{GATEWAY_GRPC, GATEWAY_HTTP, GATEWAY_POSTGRES, GATEWAY_REPLICA};
 use super::{Build, Environment, Manifest, internal_tls, network_policy, pre_stop, topology, volume};
 
@@ -42,6 +42,7 @@ impl Build for MultiCell {
         {
             *grace += i64::from(drain_seconds(spec));
         }
+        add_keepalives(&mut template, &spec.pods);
         if spec.pods.has(Feature::WideSpread) {
             spread_each_template(template.spec.get_or_insert_default());
         }

@@ -9,7 +9,7 @@ use multigres_crds::v1alpha1::{MultiOrch, MultiOrchSpec, OrchCell};
 use super::container::{ComponentContainer, with_read_only_root};
 use super::object::{budget, metadata, selector};
 use super::observability::with_metrics;
-use super::pod::Pod;
+use super::pod::{Pod, add_keepalives};
 use super::ports::{ORCH_GRPC, ORCH_HTTP};
 use super::{Build, Environment, Manifest, internal_tls, network_policy, topology};
 
@@ -35,6 +35,7 @@ fn stateful_set(orch: &MultiOrch, cell: &OrchCell) -> StatefulSet {
     let labels = spec.labels().with(labels::CELL, &cell.name);
     let replicas = replicas(&orch.spec, &cell.name);
     let mut template = pod(orch, cell, &labels).template();
+    add_keepalives(&mut template, &spec.pods);
     let certificate = orch.status.as_ref().and_then(|status| status.internal_certificate.as_ref());
     internal_tls::annotate_renewal(&mut template, certificate);
     StatefulSet {

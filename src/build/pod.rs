@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::core::v1::{
     Container, LocalObjectReference, PodAffinityTerm, PodSecurityContext, PodSpec, PodTemplateSpec,
-    SeccompProfile, TopologySpreadConstraint, Volume,
+    SeccompProfile, Sysctl, TopologySpreadConstraint, Volume,
 };
 use kube::api::ObjectMeta;
 use multigres_crds::labels::Labels;
@@ -34,6 +34,19 @@ pub fn annotate(template: &mut PodTemplateSpec, name: &str, value: Option<&Strin
     if let Some(value) = value {
         let annotations = template.metadata.get_or_insert_default().annotations.get_or_insert_default();
         annotations.insert(name.to_owned(), value.clone());
+    }
+}
+
+/// Makes the kernel close an idle connection 30 s after its peer has died. Multigres v0.1.0 sends no pings to etcd, so a
+/// watch would miss all changes for two hours after the node of its member has failed.
+pub fn add_keepalives(template: &mut PodTemplateSpec, settings: &PodSettings) {
+    if settings.has(Feature::Keepalives) {
+        let sysctl = |(name, value): (&str, u8)| Sysctl {
+            name: format!("net.ipv4.tcp_keepalive_{name}"),
+            value: value.to_string(),
+        };
+        let context = template.spec.get_or_insert_default().security_context.get_or_insert_default();
+        context.sysctls = Some([("time", 10), ("intvl", 5), ("probes", 4)].map(sysctl).into());
     }
 }
 

@@ -12,8 +12,8 @@ use super::child::{
     Child, Pass, Report, StatusParts, TopologyRecord, own_fields, roots, startup_secrets, topology,
 };
 use super::context::Context;
-use super::lost_topology;
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
+use super::{cut_off, lost_topology};
 use crate::build::{Build, Manifest, renewed};
 use crate::observe::ObjectKey;
 use crate::status::{Requirement, Survey, Trouble};
@@ -52,6 +52,7 @@ impl Child for MultiOrch {
             }
         }
         pass.apply(self, cx).await;
+        pass.result.troubles.extend(cut_off::replace(self, cx).await.err());
         let no_databases = self.spec.databases.is_empty().then(|| Requirement {
             met: Truth::Unknown,
             reason: Reason::NoDatabases,

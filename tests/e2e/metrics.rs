@@ -36,7 +36,7 @@ pub async fn until(node: &Node, line: &str) -> anyhow::Result<()> {
     timeout(PATIENCE, found).await.with_context(|| format!("no metric says {line}"))?
 }
 
-async fn scrape(port: u16) -> anyhow::Result<String> {
+pub async fn scrape(port: u16) -> anyhow::Result<String> {
     let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
     stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").await?;
     let mut response = String::new();

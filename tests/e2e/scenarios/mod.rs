@@ -257,6 +257,7 @@ pub const SCENARIOS: &[Scenario] = &[
         .on(nodes::with_official_image),
     long!(soak nodes::one_cell_survives_each_fault, "Nodes fail under a cluster with one cell")
         .on(nodes::workers),
+    long!(nodes::each_node_dies_in_turn, "Each member of etcd loses its node").on(nodes::workers),
     long!(nodes::a_cell_with_most_voters_stops_writes, "A cell fails about which admission warns")
         .on(nodes::workers),
     long!(nodes::the_quick_start_depends_on_its_node, "The node of the quick start is drained and dies")

@@ -5,6 +5,7 @@ mod faults;
 mod layouts;
 mod table;
 mod warned;
+mod watches;
 
 use std::time::{Duration, Instant};
 
@@ -46,6 +47,13 @@ pub async fn one_cell_survives_each_fault(bench: &mut Bench) -> anyhow::Result<(
 pub async fn the_node_of_the_primary_dies(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, clients) = layouts::one_cell(bench).await?;
     let series = [Fault::Node(NodeFault::Killed), Fault::Drains].map(|fault| (fault, 0, Duration::ZERO));
+    survives(bench, &cluster, &clients, &series).await
+}
+
+/// Each member of etcd dies once, so that every component loses its connection, whichever member it has.
+pub async fn each_node_dies_in_turn(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, clients) = layouts::one_cell(bench).await?;
+    let series = WORKERS.map(|distance| (Fault::Node(NodeFault::Killed), distance, Duration::from_secs(20)));
     survives(bench, &cluster, &clients, &series).await
 }
 
@@ -97,6 +105,8 @@ async fn play(
     series: &[Blow],
     rows: &mut Vec<Row>,
 ) -> anyhow::Result<()> {
+    cluster.ready().await?;
+    let watches = watches::count(&bench.node, cluster).await?;
     for (number, &(fault, distance, lasts)) in (1..).zip(series) {
         let primary = worker_of_primary(&bench.node, cluster).await?;
         let (former, _) = handover::next_turn(cluster).await?;
@@ -112,6 +122,9 @@ async fn play(
         let anomalies = row.anomalies.clone();
         rows.push(row);
         ensure!(anomalies.is_empty(), "after fault {number}, {fault}: {anomalies:?}");
+        watches::until(&bench.node, cluster, watches)
+            .await
+            .with_context(|| format!("after fault {number}"))?;
         // The gateways had connections to the address that the pod has lost with its node.
         if fault == Fault::Node(NodeFault::Killed) && victim == primary {
             faults::make_primary(cluster, &former).await?;
