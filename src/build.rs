@@ -62,6 +62,7 @@ pub use pooler::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR, SOCKET_DIR, pooler_host}
 pub use render::{manifests, render, render_children};
 pub use server_log::LOG_VARIABLE;
 pub use topo_server::{etcd_settings, peers};
+pub use topology::ROOT_FLAG;
 
 /// Default DNS domain of a Kubernetes cluster.
 pub const CLUSTER_DOMAIN: &str = "cluster.local";

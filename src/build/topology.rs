@@ -6,6 +6,9 @@ use multigres_crds::v1alpha1::{TopologyReference, TopologyTls};
 
 use super::volume;
 
+/// The argument with the root of the global topology, without its value.
+pub const ROOT_FLAG: &str = "--topo-global-root=";
+
 const CA: &str = "topology-ca";
 const CLIENT: &str = "topology-client";
 const CA_PATH: &str = "/etc/multigres/topology/ca";
@@ -20,7 +23,7 @@ pub fn of_readers(global: &TopologyReference) -> TopologyReference {
 pub fn args(topology: &TopologyReference) -> Vec<String> {
     let mut args = vec![
         format!("--topo-global-server-addresses={}", topology.address),
-        format!("--topo-global-root={}", topology.root_path),
+        format!("{ROOT_FLAG}{}", topology.root_path),
     ];
     let (ca, client) = secrets(topology);
     if ca.is_some() {

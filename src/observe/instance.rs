@@ -7,7 +7,7 @@ use k8s_openapi::jiff::Timestamp;
 use serde_json::Value;
 
 use super::placement::PodPlacement;
-use crate::build::renewed;
+use crate::build::{ROOT_FLAG, renewed};
 
 /// The containers that serve: the first one runs PostgreSQL, and clients and standbys connect through the second.
 /// Other containers, such as an exporter or an injected sidecar, may fail without affecting clients.
@@ -49,6 +49,8 @@ pub struct Instance {
     pub edited: BTreeSet<String>,
     /// Version of the password Secret for which the pod was created.
     pub password_version: Option<String>,
+    /// The topology root in which its pooler registers.
+    pub root: Option<String>,
     /// True while the container [`COPY_DATA`] runs.
     pub is_copying: bool,
     /// The check that keeps the pod from starting.
@@ -101,9 +103,16 @@ impl Instance {
             failed_check: failed_check(pod, &images),
             images,
             edited: edited(pod),
+            root: root(pod),
             password_version: pod["metadata"]["annotations"][renewed::PASSWORD].as_str().map(str::to_owned),
         }
     }
+}
+
+fn root(pod: &Value) -> Option<String> {
+    let containers = pod["spec"]["containers"].as_array()?;
+    let mut args = containers.iter().filter_map(|container| container["args"].as_array()).flatten();
+    args.find_map(|arg| arg.as_str()?.strip_prefix(ROOT_FLAG)).map(str::to_owned)
 }
 
 /// The items of both lists.

@@ -390,6 +390,7 @@ async fn immutable_fields_may_change_before_initialization() {
     let clusters = namespace.clusters();
     let of_major = |name: &str, major: &str| {
         let mut cluster = sound_as(name);
+        cluster["spec"]["paused"] = json!(false);
         cluster["spec"]["databases"]["images"] = json!({"postgres": format!("example.com/postgres:{major}")});
         cluster
     };

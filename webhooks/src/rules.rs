@@ -14,6 +14,7 @@ pub mod child_protection;
 mod collations;
 mod conflicts;
 mod connection_limits;
+mod corrections;
 mod default_database;
 pub(crate) mod deletion_protection;
 mod etcd_members;

@@ -210,7 +210,8 @@ impl MultigresClusterSpec {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterTls {
     /// Makes the components, the managed etcd and the operator accept each other only with a certificate of this
-    /// cluster. The operator issues and renews it. Default: false. Cannot be changed.
+    /// cluster. The operator issues and renews it. Default: false. Cannot be changed with a
+    /// managed etcd, or once there is data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub internal: Option<bool>,
 }

@@ -125,7 +125,8 @@ fn new_root(shard: &MultiShard, cx: &Context) -> NewRoot {
     });
     let has_new_templates = shard.spec.pools.iter().all(|pool| {
         let key = ObjectKey::new("StatefulSet", shard.namespace_str(), &shard.spec.names().pool(&pool.name));
-        cx.observed(&key).is_some_and(|set| set.workload.current && set.has_label(labels::UNIT, "true"))
+        cx.observed(&key)
+            .is_some_and(|set| set.workload.current && set.has_label(labels::UNIT, "true") == shard.spec.unit)
     });
     match orchestrator {
         None => NewRoot::NoOrchestrator,

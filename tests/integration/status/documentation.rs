@@ -54,9 +54,9 @@ every second while the roles are about to change (less often after minutes witho
 changes. If a pooler is too busy to answer and nothing else has changed, the status keeps the last known state for up to
 five seconds.
 
-`initialized` of a database becomes `True` as soon as a pooler has data, and stays so. It is `False` only if no pooler
-has ever registered or had a volume, and no claim of the shard is older than the shard. With a bucket, this needs revision 5.
-Then there are no data yet, and [immutable fields can be corrected](troubleshooting.md#correcting-a-new-cluster).
+`initialized` of a database becomes `True` as soon as a pooler has data, and stays so. It is `False` only if the shard has
+claims, none of them is older than the shard, and either no pooler has registered or no instance has had a volume. With a
+bucket, this needs revision 5. Then [immutable fields can be corrected](troubleshooting.md#correcting-a-new-cluster).
 
 ## Remedies
 

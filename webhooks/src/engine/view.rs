@@ -110,15 +110,6 @@ impl<'a> View<'a> {
         said.is_none_or(|status| status.initialized != Truth::False)
     }
 
-    /// True if the operator manages the databases, and the status says that none of them has had data.
-    pub(crate) fn is_before_data(&self) -> bool {
-        let reported = self.cluster.status.iter().flat_map(|status| status.databases.keys());
-        let mut names = self.databases.iter().map(|database| &database.template.name).chain(reported);
-        section_is_managed(self.spec(), ChildKind::MultiShard)
-            && !self.databases.is_empty()
-            && !names.any(|name| self.may_have_data(name))
-    }
-
     /// True if all values at a path are known.
     pub(crate) fn knows<P>(&self, path: P) -> bool
     where

@@ -7,6 +7,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{Database, View};
 use crate::report::{Reason, quote};
+use crate::rules::corrections::may_correct_cluster;
 use crate::rules::text::advice;
 
 pub(super) const PATH: Path<'static> = Path::new("spec.databases.defaultDatabase");
@@ -50,7 +51,7 @@ fn stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let Some(databases) = &cx.new.spec().databases else { return };
     let new = databases.default_database.as_deref();
     let exists = cx.new.databases.iter().any(|database| Some(database.template.name.as_str()) == new);
-    let is_correction = exists && cx.old.as_ref().is_some_and(View::is_before_data);
+    let is_correction = exists && may_correct_cluster(cx);
     if new != Some(before) && !is_correction {
         let (before, new) = (quote(before), new.map_or_else(|| "none".to_owned(), quote));
         let message = format!(

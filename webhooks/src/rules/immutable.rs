@@ -7,6 +7,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::View;
 use crate::report::{Reason, quote};
+use crate::rules::corrections::{may_correct_cluster, may_correct_database};
 
 rule!(
     /// The global root path cannot change once a database may have data, since the topology would be lost.
@@ -15,7 +16,7 @@ rule!(
 
 fn root_path_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     const PATH: Path<'_> = Path::new("spec.globalTopoServer.rootPath");
-    let Some(old) = cx.old.as_ref().filter(|old| !old.is_before_data()) else { return };
+    let Some(old) = cx.old.as_ref().filter(|_| !may_correct_cluster(cx)) else { return };
     let root = |view: &View<'_>| view.spec().global_topo_server.root_path.clone();
     let (new_root, old_root) = (root(&cx.new), root(old));
     if new_root != old_root && old.knows(&PATH) {
@@ -36,11 +37,15 @@ rule!(
 
 fn shards_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let Some(old) = &cx.old else { return };
+    // The former shards would be kept.
+    let is_protected = [old, &cx.new].iter().any(|view| view.spec().deletion_protection == Some(true));
     cx.new.each_kept_database(old, |path, database, before| {
         let spec = path.field("spec");
         for group in &database.groups {
             let Some(before) = before.group(group.name) else { continue };
-            if before.shards == group.shards || !old.may_have_data(&database.template.name) {
+            if before.shards == group.shards
+                || !is_protected && may_correct_database(cx, &database.template.name)
+            {
                 continue;
             }
             let message = format!(
@@ -72,7 +77,7 @@ fn internal_tls_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     if new == before {
         return;
     }
-    let (cause, remedy) = if !old.is_before_data() {
+    let (cause, remedy) = if !may_correct_cluster(cx) {
         (
             "components that already have it would not reach the others",
             "restore the databases into a new cluster (restoreFrom)",
@@ -100,7 +105,7 @@ fn user_ids_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     const PATH: Path<'_> = Path::new("spec.assignedUserIds");
     let Some(old) = cx.old.as_ref().filter(|old| old.knows(&PATH)) else { return };
     let [new, before] = [&cx.new, old].map(|view| view.spec().assigned_user_ids == Some(true));
-    if new != before && old.is_before_data() {
+    if new != before && may_correct_cluster(cx) {
         report.warn("assignedUserIds changes: if a pod has run as the former user and cannot open its volume, delete its claim");
     } else if new != before {
         let message = format!(
@@ -115,13 +120,25 @@ fn user_ids_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 mod tests {
     use std::slice;
 
+    use multigres_crds::labels;
+    use multigres_crds::v1alpha1::StringMap;
     use serde_json::{Value, json};
 
     use crate::engine::testing::{found, update};
-    use crate::knowledge::lookup::Offline;
+    use crate::knowledge::lookup::{Claim, Known, Lookup, Offline};
     use crate::testing::{FULL, SHORT, edit, edited, small, volume};
 
     const GLOBAL: &str = "/spec/globalTopoServer";
+
+    /// Knows a claim that belongs to the cluster, but to none of its databases.
+    struct RemovedDatabase;
+
+    impl Lookup for RemovedDatabase {
+        fn claims(&self, _: &str, of: &StringMap) -> Known<Vec<Claim>> {
+            let claim = Claim { pool: Some("a".to_owned()), ..Claim::default() };
+            Known::Yes(if of.contains_key(labels::DATABASE) { Vec::new() } else { vec![claim] })
+        }
+    }
 
     #[test]
     fn the_global_root_path_cannot_change() {
@@ -165,11 +182,12 @@ mod tests {
         let cluster =
             edited(small(), &[external("etcd:2379"), of_databases("/defaultDatabase", json!("short"))]);
         for (rule, correction) in corrections {
-            let is_refused = |old: &Value| {
+            let is_refused_with = |old: &Value, lookup: &dyn Lookup| {
                 let found =
-                    found(rule, &edited(old.clone(), slice::from_ref(&correction)), Some(old), &Offline);
+                    found(rule, &edited(old.clone(), slice::from_ref(&correction)), Some(old), lookup);
                 found.iter().any(|line| line.starts_with("Invalid ") || line.starts_with("Forbidden "))
             };
+            let is_refused = |old: &Value| is_refused_with(old, &Offline);
             let with = |short, full| edited(cluster.clone(), &[status(short, full)]);
             assert!(!is_refused(&with("False", "False")), "{rule}");
             for full in ["True", "Unknown"] {
@@ -177,8 +195,16 @@ mod tests {
             }
             // Only the number of shards concerns a single database.
             assert_eq!(is_refused(&with("True", "False")), rule != "U04", "{rule}");
-            let with_managed_etcd = edited(with("False", "False"), &[edit(GLOBAL, "/external", json!(null))]);
-            assert_eq!(is_refused(&with_managed_etcd), rule == "U14", "{rule}");
+            assert_eq!(is_refused_with(&with("False", "False"), &RemovedDatabase), rule != "U04", "{rule}");
+            for (circumstance, expected) in [
+                (edit(GLOBAL, "/external", json!(null)), rule == "U14"),
+                (edit("/spec", "/deletionProtection", json!(true)), rule == "U04"),
+                (edit("/spec", "/paused", json!(true)), true),
+                (edit("/status", "/changes", json!({"waiting": ["a restart"]})), true),
+            ] {
+                let old = edited(with("False", "False"), slice::from_ref(&circumstance));
+                assert_eq!(is_refused(&old), expected, "{rule} {circumstance:?}");
+            }
         }
     }
 

@@ -13,6 +13,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::View;
 use crate::report::{Reason, quote};
+use crate::rules::corrections::may_correct_cluster;
 
 const GLOBAL: Path<'static> = Path::new("spec.globalTopoServer");
 
@@ -22,7 +23,8 @@ rule!(
 );
 
 fn global_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let Some(old) = cx.old.as_ref().filter(|old| !old.databases.is_empty() && !old.is_before_data()) else {
+    let Some(old) = cx.old.as_ref().filter(|old| !old.databases.is_empty() && !may_correct_cluster(cx))
+    else {
         return;
     };
     let external = GLOBAL.field("external");
@@ -85,7 +87,7 @@ fn cells_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let is_managed = |view: &View<'_>| section_is_managed(view.spec(), ChildKind::MultiCell);
     let Some(old) = cx.old.as_ref().filter(|old| is_managed(old) && is_managed(&cx.new)) else { return };
     // With another root, every component restarts, and reads only new records.
-    if old.is_before_data()
+    if may_correct_cluster(cx)
         && old.spec().global_topo_server.root_path != cx.new.spec().global_topo_server.root_path
     {
         return;

@@ -6285,7 +6285,8 @@ spec:
                   internal:
                     description: |-
                       Makes the components, the managed etcd and the operator accept each other only with a certificate of this
-                      cluster. The operator issues and renews it. Default: false. Cannot be changed.
+                      cluster. The operator issues and renews it. Default: false. Cannot be changed with a
+                      managed etcd, or once there is data.
                     nullable: true
                     type: boolean
                 type: object

@@ -48,6 +48,9 @@ impl Instances {
         }
         let recorded = || shard.status.as_ref()?.password_version.clone();
         let password = cx.shards.with(shard, |known| known.password.version.clone()).or_else(recorded);
+        // A root changes if a cluster is corrected before it has data.
+        let root = &shard.spec.global_topology.root_path;
+        let is_former_root = |other: &String| other != root && *other != names::readers_root(root);
         for (name, observed) in pods(shard, cx) {
             let Some((mut pod, instance)) = instance(&names, &name.name, &observed) else { continue };
             // If the StatefulSet of a pool is gone, its pods may still exist.
@@ -72,10 +75,13 @@ impl Instances {
                 let describe = |(name, image)| format!("{name} of pod {} runs {image}", pod.name);
                 instances.rewritten.extend(others.into_iter().map(describe));
             }
+            let has_former_root =
+                pod.outdated.is_some() && instance.root.as_ref().is_some_and(is_former_root);
             instances.pods.push(Pod {
                 ready_for: cx.shards.readiness.ready_for(&pod.uid, cx.clock.moment()),
                 is_overdue: instance.placement.is_overdue(cx.clock.now().0),
-                is_left_behind: shard.spec.unit && !observed.has_label(labels::UNIT, "true"),
+                is_left_behind: has_former_root
+                    || shard.spec.unit && !observed.has_label(labels::UNIT, "true"),
                 awaits_handover: observed.has_label(labels::AWAITS_HANDOVER, "true"),
                 has_old_password: instance.password_version != password,
                 ..pod

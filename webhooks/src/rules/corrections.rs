@@ -1,0 +1,39 @@
+//! Decides if an update may change fields that are immutable once there is data.
+
+use multigres_crds::labels;
+use multigres_crds::v1alpha1::{MultigresClusterStatus, StringMap};
+
+use crate::engine::rule::ClusterContext;
+use crate::engine::view::View;
+use crate::knowledge::lookup::{Known, Lookup};
+use crate::rules::volumes::manages_databases;
+
+/// True if a database has had no data, and cannot get any before the update takes effect.
+pub(super) fn may_correct_database(cx: &ClusterContext<'_>, database: &str) -> bool {
+    let Some(old) = &cx.old else { return false };
+    let is_paused = [old, &cx.new].iter().any(|view| view.spec().paused == Some(true));
+    let waits = old.cluster.status.as_ref().is_some_and(MultigresClusterStatus::has_waiting_changes);
+    manages_databases(old) && !old.may_have_data(database) && !is_paused && !waits
+}
+
+/// The same for all databases, also for removed ones.
+pub(super) fn may_correct_cluster(cx: &ClusterContext<'_>) -> bool {
+    let Some(old) = cx.old.as_ref().filter(|old| !old.databases.is_empty()) else { return false };
+    let reported = old.cluster.status.iter().flat_map(|status| status.databases.keys());
+    let mut names = old.databases.iter().map(|database| &database.template.name).chain(reported);
+    names.all(|name| may_correct_database(cx, name)) && !has_volumes_of_others(old, cx.lookup)
+}
+
+/// True if a database that has left the cluster has retained claims.
+fn has_volumes_of_others(view: &View<'_>, lookup: &dyn Lookup) -> bool {
+    let (namespace, cluster) = view.identity();
+    let count = |database: Option<&String>| {
+        let mut labels: StringMap = labels::of_cluster(cluster);
+        labels.extend(database.map(|name| (labels::DATABASE.to_owned(), name.clone())));
+        match lookup.claims(namespace, &labels) {
+            Known::Yes(claims) => claims.iter().filter(|claim| claim.pool.is_some()).count(),
+            Known::NotYet => 0,
+        }
+    };
+    count(None) > view.databases.iter().map(|database| count(Some(&database.template.name))).sum()
+}
