@@ -59,7 +59,7 @@ pub use multi_shard::disruption_budget;
 pub use observability::{METRICS_PORT, POD_MONITOR, SCRAPED_PORTS, TARGET_LABELS, pod_monitor, pod_monitors};
 pub use pod::{RESTARTED_AT, renewed};
 pub use pooler::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR, SOCKET_DIR, pooler_host};
-pub use render::{manifests, render, render_children};
+pub use render::{manifests, render};
 pub use server_log::LOG_VARIABLE;
 pub use topo_server::{etcd_settings, peers};
 pub use topology::ROOT_FLAG;
@@ -95,4 +95,9 @@ impl Default for Environment {
 pub trait Build {
     /// All objects, in the order in which they must be applied.
     fn build(&self, env: &Environment) -> Vec<Manifest>;
+
+    /// At least the objects that have pods or are volumes. A cluster may have thousands of some kinds.
+    fn workloads(&self, env: &Environment) -> Vec<Manifest> {
+        self.build(env)
+    }
 }

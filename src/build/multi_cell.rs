@@ -36,27 +36,6 @@ impl Build for MultiCell {
         let spec = &self.spec;
         let labels = spec.labels();
         let metadata = metadata(spec.gateway_name(), &self.namespace().unwrap_or_default(), labels.object());
-        let mut template = pod(self, &labels).template();
-        if let Some(grace) =
-            template.spec.as_mut().and_then(|pod| pod.termination_grace_period_seconds.as_mut())
-        {
-            *grace += i64::from(drain_seconds(spec));
-        }
-        add_keepalives(&mut template, &spec.pods);
-        if spec.pods.has(Feature::WideSpread) {
-            spread_each_template(template.spec.get_or_insert_default());
-        }
-        let certificate = self.status.as_ref().and_then(|status| status.certificate.as_ref());
-        annotate(&mut template, renewed::CERTIFICATE, certificate.and_then(|secret| secret.renewed.as_ref()));
-        let certificate = self.status.as_ref().and_then(|status| status.internal_certificate.as_ref());
-        internal_tls::annotate_renewal(&mut template, certificate);
-        annotate(
-            &mut template,
-            renewed::TOPOLOGY,
-            self.status.as_ref().and_then(|status| status.topology_lost_at.as_ref()),
-        );
-        let deployment =
-            deployment(metadata.clone(), spec.multi_gateway.replicas, labels.selector(), template);
         let policy = network_policy::clients_policy(
             metadata.clone(),
             &labels,
@@ -74,12 +53,38 @@ impl Build for MultiCell {
                 ))
             });
         let service = gateway_service(self, metadata, &labels);
-        policy
-            .into_iter()
-            .chain(budget)
-            .chain([Manifest::new(&service), Manifest::new(&deployment)])
-            .collect()
+        policy.into_iter().chain(budget).chain([Manifest::new(&service), gateways(self)]).collect()
     }
+
+    fn workloads(&self, _: &Environment) -> Vec<Manifest> {
+        vec![gateways(self)]
+    }
+}
+
+/// The Deployment of the gateways.
+fn gateways(cell: &MultiCell) -> Manifest {
+    let spec = &cell.spec;
+    let labels = spec.labels();
+    let mut template = pod(cell, &labels).template();
+    if let Some(grace) = template.spec.as_mut().and_then(|pod| pod.termination_grace_period_seconds.as_mut())
+    {
+        *grace += i64::from(drain_seconds(spec));
+    }
+    add_keepalives(&mut template, &spec.pods);
+    if spec.pods.has(Feature::WideSpread) {
+        spread_each_template(template.spec.get_or_insert_default());
+    }
+    let certificate = cell.status.as_ref().and_then(|status| status.certificate.as_ref());
+    annotate(&mut template, renewed::CERTIFICATE, certificate.and_then(|secret| secret.renewed.as_ref()));
+    let certificate = cell.status.as_ref().and_then(|status| status.internal_certificate.as_ref());
+    internal_tls::annotate_renewal(&mut template, certificate);
+    annotate(
+        &mut template,
+        renewed::TOPOLOGY,
+        cell.status.as_ref().and_then(|status| status.topology_lost_at.as_ref()),
+    );
+    let metadata = metadata(spec.gateway_name(), &cell.namespace().unwrap_or_default(), labels.object());
+    Manifest::new(&deployment(metadata, spec.multi_gateway.replicas, labels.selector(), template))
 }
 
 fn client_ports(spec: &MultiCellSpec) -> Vec<i32> {

@@ -18,7 +18,7 @@ pub fn render(cluster: &MultigresCluster, env: &Environment) -> Vec<Manifest> {
 }
 
 /// Children, each followed by its objects.
-pub fn render_children(children: &Children, env: &Environment) -> Vec<Manifest> {
+pub(super) fn render_children(children: &Children, env: &Environment) -> Vec<Manifest> {
     let of_kind = |kind| -> Vec<Manifest> {
         with_child_type!(kind, K => {
             children.all::<K>().flat_map(|child| with_objects(child, env)).collect()

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use kube::ResourceExt;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::labels::Component;
 use multigres_crds::resolve::{Children, section_is_managed};
 use multigres_crds::v1alpha1::{MultiShardSpec, MultigresCluster};
-use multigres_crds::{GROUP, defaults, labels};
+use multigres_crds::{defaults, labels, with_child_type};
 use strum::IntoEnumIterator;
 
-use crate::build::{Environment, Manifest, render_children};
+use crate::build::{Build, Environment, Manifest};
 
 /// The names by which messages identify a shard.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -165,15 +166,15 @@ pub type Parts = BTreeMap<Part, Built>;
 
 /// The parts that are built from these children.
 pub fn parts(children: &Children, environment: &Environment) -> Parts {
-    let (mut parts, mut last) = (Parts::new(), None);
-    for manifest in render_children(children, environment) {
-        if manifest.resource.group == GROUP {
+    let mut parts = Parts::new();
+    for kind in ChildKind::ALL {
+        with_child_type!(kind, K => for child in children.all::<K>() {
             // The etcd of a cell belongs to the section of the cells.
-            let of_cell = manifest.label(labels::CELL).map(|_| ChildKind::MultiCell);
-            last = of_cell.or_else(|| ChildKind::named(&manifest.resource.kind));
-        } else if let (Some(part), Some(section)) = (Part::of(&manifest), last) {
-            parts.insert(part, Built { section, manifest });
-        }
+            let section = if child.labels().contains_key(labels::CELL) { ChildKind::MultiCell } else { kind };
+            for manifest in child.workloads(environment) {
+                parts.extend(Part::of(&manifest).map(|part| (part, Built { section, manifest })));
+            }
+        });
     }
     parts
 }

@@ -180,6 +180,18 @@ pub fn table_groups(database: &DatabaseTemplateSpec) -> Vec<TableGroupSource<'_>
     }]
 }
 
+/// One table group of a database, without resolving the others.
+pub(super) fn table_group<'a>(
+    database: &'a DatabaseTemplateSpec,
+    name: &str,
+) -> Option<TableGroupSource<'a>> {
+    if database.table_groups.is_empty() {
+        return table_groups(database).pop().filter(|group| group.name == name);
+    }
+    let (index, group) = database.table_groups.iter().enumerate().find(|(_, group)| group.name == name)?;
+    Some(full_form(index, group))
+}
+
 fn full_form(group: usize, source: &crate::v1alpha1::TableGroup) -> TableGroupSource<'_> {
     let pools = source.shard_template.pools.iter().enumerate().map(|(index, pool)| PoolSource {
         name: pool.resolved_name(),

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::pools::{key_ranges, table_groups};
+use super::pools::{key_ranges, table_group, table_groups};
 use crate::kind::ChildKind;
 use crate::revision::Feature;
 use crate::v1alpha1::{
@@ -116,8 +116,8 @@ pub(super) fn reader_cells<'a>(
         let own = behind_own_gateways(spec);
         (templates(spec).filter(|database| own.contains(&&database.name)).collect(), defaults::TABLE_GROUP)
     };
-    let groups = databases.into_iter().flat_map(|database| table_groups(&database.spec));
-    let pools = groups.filter(|group| group.name == name).flat_map(|group| group.pools);
+    let groups = databases.into_iter().filter_map(|database| table_group(&database.spec, name));
+    let pools = groups.flat_map(|group| group.pools);
     pools.filter(|pool| pool.type_ == PoolType::ReadOnly).map(|pool| pool.cell).collect()
 }
 

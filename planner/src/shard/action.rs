@@ -140,7 +140,7 @@ impl Action {
             Self::Shrink { pool, replicas, desired } => {
                 format!("pool {pool} has {} instances and needs only {desired}", replicas + 1)
             }
-            Self::Move(_) => "its shard moves to gateways of its own".to_owned(),
+            Self::Move(_) => "its shard moves to other gateways".to_owned(),
             _ => String::new(),
         }
     }

@@ -35,7 +35,7 @@ pub(super) fn propose(shard: &ShardState, without_primary: Duration) -> Option<R
     })
 }
 
-/// The reason to wait while the instances move to the shard's own topology root.
+/// The reason to wait while the instances move to another topology root.
 pub(super) fn moving(shard: &ShardState) -> Option<Wait> {
     let pod = shard.pods.iter().find(|pod| pod.is_left_behind)?;
     Some(Wait::Move(pod.name.clone(), shard.new_root))

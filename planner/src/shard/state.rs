@@ -49,7 +49,7 @@ pub struct ShardState {
     pub rewinding: Option<String>,
     /// Reason and message if the topology root or the backups belong to another cluster.
     pub foreign: Option<(Reason, String)>,
-    /// The state of the shard's own topology root, while pods are left behind in that of the cluster.
+    /// The state of the topology root of the shard, while pods are left behind in another one.
     pub new_root: NewRoot,
     /// The backups.
     pub backups: Backups,
@@ -108,7 +108,7 @@ pub struct Pod {
     pub is_overdue: bool,
     /// Reason why the pod must be replaced.
     pub outdated: Option<Outdated>,
-    /// True if its shard has become a unit, but it still runs in the topology root of the cluster.
+    /// True if it still runs in a former topology root, for example because its shard has become a unit.
     pub is_left_behind: bool,
     /// True if its primary continues to serve for a while after the pod has begun to terminate.
     pub awaits_handover: bool,

@@ -114,11 +114,11 @@ impl fmt::Display for Wait {
             }
             Self::Step(step) => f.write_str(&step.why()),
             Self::Move(_, NewRoot::NoOrchestrator) => f.write_str(
-                "the instances move to the shard's own gateways as soon as one of its orchestrators is ready",
+                "the instances move to the shard's new gateways as soon as one of its orchestrators is ready",
             ),
             Self::Move(pod, _) => write!(
                 f,
-                "pod {pod} is replaced together with all other instances, to move to the shard's own gateways"
+                "pod {pod} is replaced together with all other instances, to move to the shard's new gateways"
             ),
             Self::Handover => f.write_str("the primary is being handed over"),
             Self::JustElected => {

@@ -7,6 +7,7 @@ use multigres_crds::{address, names};
 
 use super::*;
 use crate::build::internal_tls::{all_peers, peers};
+use crate::build::render::render_children;
 
 const CLUSTER: &str = "example-multigres-cluster";
 const NAMESPACE: &str = "multigres";

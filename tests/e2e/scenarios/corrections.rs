@@ -27,7 +27,7 @@ const TWO_DATABASES: &str = "    defaultDatabase: users_db
             - type: replica
               cell: us-east-1
               replicas: 2
-              dataVolumeClaimTemplate: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+              dataVolumeClaimTemplate: {accessModes: [ReadWriteOnce], storageClassName: limited, resources: {requests: {storage: 1000Mi}}}
               postgres: {resources: {requests: {cpu: 20m, memory: 64Mi}}}
               multipooler: {resources: {requests: {cpu: 10m, memory: 32Mi}}}
     - name: users_db
@@ -58,8 +58,11 @@ pub async fn a_cluster_without_data_is_corrected(bench: &mut Bench) -> anyhow::R
     }
     create_namespace(&bench.node, namespace).await?;
     run(&["create", "quota", "no-pods", "--hard=pods=0"]).await?;
-    kubectl.must_with_stdin(["apply", "-f", "-"], &mistaken).await?;
+    // The classes of a single node bind a claim at once, whereas those of clouds wait for its pod.
+    let unbound = mistaken.replace("storageClassName: limited", "storageClassName: absent");
+    kubectl.must_with_stdin(["apply", "-f", "-"], &unbound).await?;
     until_no_data().await?;
+    kubectl.must_with_stdin(["apply", "-f", "-"], &mistaken).await?;
     run(&["delete", "quota", "no-pods"]).await?;
     run(&["wait", "toposerver,multiadmin", "--all", "--for=condition=Ready", "--timeout=4m"]).await?;
     run(&["wait", "pvc", "--all", "--for=jsonpath={.status.phase}=Bound", "--timeout=4m"]).await?;

@@ -50,10 +50,11 @@ pub async fn the_node_of_the_primary_dies(bench: &mut Bench) -> anyhow::Result<(
     survives(bench, &cluster, &clients, &series).await
 }
 
-/// Each member of etcd dies once, so that every component loses its connection, whichever member it has.
+/// Each member of etcd dies once, so that every component loses its connection, whichever member it has. The nodes stay down
+/// for long, because a new pod with the former address would reset the connections.
 pub async fn each_node_dies_in_turn(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, clients) = layouts::one_cell(bench).await?;
-    let series = WORKERS.map(|distance| (Fault::Node(NodeFault::Killed), distance, Duration::from_secs(20)));
+    let series = WORKERS.map(|distance| (Fault::Node(NodeFault::Killed), distance, Duration::from_secs(110)));
     survives(bench, &cluster, &clients, &series).await
 }
 

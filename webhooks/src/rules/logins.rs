@@ -81,7 +81,9 @@ fn secrets_of_superusers(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let cluster = cx.new.cluster.metadata.name.as_deref().unwrap_or_default();
     cx.new.each_database(|path, database| {
         let DatabaseTemplate { name, spec } = database.template;
-        let Some(secret) = &spec.password_secret_ref else { return };
+        // Few names have this ending, and a cluster may have many units.
+        let secret = spec.password_secret_ref.as_ref().filter(|secret| secret.name.ends_with("-connection"));
+        let Some(secret) = secret else { return };
         let is_of = |shard: names::Shard<'_>| {
             secret.name == shard.connection()
                 || spec.roles.iter().any(|role| secret.name == shard.role_connection(&role.name))
@@ -96,8 +98,8 @@ fn secrets_of_superusers(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 fn secrets_of_roles(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let mut databases = cx.new.databases.iter();
-    if databases.all(|database| database.template.spec.roles.is_empty()) {
+    let mut roles = cx.new.databases.iter().flat_map(|database| &database.template.spec.roles);
+    if roles.all(|role| role.password_secret_ref.is_none()) {
         return;
     }
     let mut own = HashSet::new();

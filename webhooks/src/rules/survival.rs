@@ -12,7 +12,10 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::report::quote;
 use crate::rules::availability::each_known_group;
-use crate::rules::text::table_group;
+use crate::rules::text::{count, table_group};
+
+/// Number of table groups that get a warning of their own.
+const MOST_NAMED: i64 = 10;
 
 rule!(
     /// An election needs a majority of a shard's voters, and with `AT_LEAST_2` all but one, so a cell may have too many.
@@ -23,6 +26,7 @@ fn loss_of_a_cell(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     if cx.new.spec().cells.templates.len() < 2 {
         return;
     }
+    let mut found = 0;
     for (database, group) in each_known_group(cx) {
         let mut cells: BTreeMap<&str, i32> = BTreeMap::new();
         for pool in group.pools.iter().filter(|pool| pool.type_ == PoolType::Replica) {
@@ -45,8 +49,17 @@ fn loss_of_a_cell(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         } else {
             continue;
         };
-        let shard = table_group(&database.template.name, group.name);
-        report.warn(format!("{remedy}: writes of {shard} can stop with cell {}", quote(cell)));
+        found += 1;
+        if found <= MOST_NAMED {
+            let shard = table_group(&database.template.name, group.name);
+            report.warn(format!("{remedy}: writes of {shard} can stop with cell {}", quote(cell)));
+        }
+    }
+    if found > MOST_NAMED {
+        report.warn(format!(
+            "writes of {} can stop with one cell",
+            count(found - MOST_NAMED, "more table group")
+        ));
     }
 }
 
@@ -71,8 +84,9 @@ fn loss_of_a_node(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 mod tests {
     use serde_json::{Value, json};
 
-    use crate::engine::testing::create;
-    use crate::testing::{FULL, SHORT, edit, volume};
+    use crate::engine::testing::{create, found};
+    use crate::knowledge::lookup::Offline;
+    use crate::testing::{FULL, SHORT, edit, edited, small, volume};
 
     #[test]
     fn a_cell_without_which_no_election_succeeds_is_named() {
@@ -100,6 +114,19 @@ mod tests {
                 remedy.map(|remedy| format!("{remedy}: writes of \"full/default\" can stop with cell \"a\""));
             create("W35", &[(edits, warning.as_deref().as_slice())]);
         }
+    }
+
+    #[test]
+    fn many_table_groups_are_counted() {
+        let pool =
+            json!({"type": "replica", "cell": "a", "replicas": 3, "dataVolumeClaimTemplate": volume("1Gi")});
+        let group = |index| json!({"name": format!("g{index}"), "partitioning": {"shards": 1}, "shardTemplate": {"pools": [pool]}});
+        let edits = [
+            edit(SHORT, "/spec/pools", json!([])),
+            edit(FULL, "/spec/tableGroups", (0..12).map(group).collect()),
+        ];
+        let warnings = found("W35", &edited(small(), &edits), None, &Offline);
+        assert_eq!(warnings[10..], ["writes of 2 more table groups can stop with one cell"]);
     }
 
     #[test]
