@@ -68,6 +68,9 @@ pub async fn a_cluster_without_data_is_corrected(bench: &mut Bench) -> anyhow::R
     run(&["wait", "pvc", "--all", "--for=jsonpath={.status.phase}=Bound", "--timeout=4m"]).await?;
     until_no_data().await?;
 
+    // Before that, the connection Secret has the former host.
+    kubectl.must_with_stdin(["apply", "-f", "-"], &manifest.text).await?;
+    run(&["wait", "multigrescluster", "--all", "--for=condition=Ready", "--timeout=6m"]).await?;
     let corrected = Cluster::serving(&bench.node, &bench.report, manifest).await?;
     let seen = corrected.ready().await?;
     ensure!(seen.shard().is_some_and(|shard| !shard.spec.unit), "the database has gateways of its own");
