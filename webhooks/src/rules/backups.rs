@@ -15,6 +15,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::View;
 use crate::report::{Reason, and_more, quote};
+use crate::rules::corrections::may_correct_database;
 use crate::rules::volumes::manages_databases;
 
 const BACKUP: Path<'static> = Path::new("spec.backup");
@@ -62,7 +63,7 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let can_move = has(old, Feature::MovableRepository) && has(&cx.new, Feature::MovableRepository);
     let mut moves: Vec<(String, String)> = Vec::new();
     cx.new.each_kept_database(old, |path, database, before| {
-        if !old.may_have_data(&database.template.name) {
+        if may_correct_database(cx, &database.template.name) {
             return;
         }
         let (new, before) = (&database.template.spec, &before.template.spec);
@@ -373,6 +374,11 @@ mod tests {
                     vec![no_data()],
                     [policy("MULTI_CELL_AT_LEAST_2"), own(s3("keyPrefix", json!("a")))].concat(),
                     &[],
+                ),
+                (
+                    vec![no_data(), edit("/spec", "/paused", json!(true))],
+                    policy("MULTI_CELL_AT_LEAST_2"),
+                    &[&format!("Forbidden {path}.durabilityPolicy")],
                 ),
                 // The same location at another place of the spec.
                 (shared(s3("keyPrefix", json!("a"))), own(s3("keyPrefix", json!("a"))), &[]),

@@ -51,8 +51,7 @@ fn stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let Some(databases) = &cx.new.spec().databases else { return };
     let new = databases.default_database.as_deref();
     let exists = cx.new.databases.iter().any(|database| Some(database.template.name.as_str()) == new);
-    let is_correction = exists && may_correct_cluster(cx);
-    if new != Some(before) && !is_correction {
+    if new != Some(before) && !(exists && may_correct_cluster(cx)) {
         let (before, new) = (quote(before), new.map_or_else(|| "none".to_owned(), quote));
         let message = format!(
             "cannot be changed from {before} to {new}: the gateways of the cells can serve only one database, ever; set \

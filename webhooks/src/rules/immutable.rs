@@ -16,10 +16,10 @@ rule!(
 
 fn root_path_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     const PATH: Path<'_> = Path::new("spec.globalTopoServer.rootPath");
-    let Some(old) = cx.old.as_ref().filter(|_| !may_correct_cluster(cx)) else { return };
+    let Some(old) = &cx.old else { return };
     let root = |view: &View<'_>| view.spec().global_topo_server.root_path.clone();
     let (new_root, old_root) = (root(&cx.new), root(old));
-    if new_root != old_root && old.knows(&PATH) {
+    if new_root != old_root && old.knows(&PATH) && !may_correct_cluster(cx) {
         let message = format!(
             "cannot be changed from {0} to {1}: the topology would be lost; set it back to {0}",
             quote(&old_root),

@@ -11,6 +11,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::{Database, View};
 use crate::report::{Reason, quote};
+use crate::rules::corrections::may_correct_database;
 use crate::rules::images::{PostgresImage, Program};
 use crate::rules::volumes::manages_databases;
 
@@ -36,7 +37,7 @@ pub(super) fn each_changed_image(cx: &ClusterContext<'_>, report: &mut Reporter<
     let Some(old) = cx.old.as_ref().filter(|old| managed && manages_databases(old)) else { return };
     let mut told = BTreeSet::new();
     cx.new.each_kept_database(old, |_, database, before| {
-        if !old.may_have_data(&database.template.name) {
+        if may_correct_database(cx, &database.template.name) {
             return;
         }
         for (group, pool) in
@@ -311,6 +312,9 @@ mod tests {
         assert_eq!(found("U07", &new, Some(&old), &Offline), refused);
         let old = edited(old, &[edit("", "/status", status("users_db"))]);
         assert!(found("U07", &new, Some(&old), &Offline).is_empty());
+        // The former image could still create data.
+        let paused = edited(new, &[edit("/spec", "/paused", json!(true))]);
+        assert_eq!(found("U07", &paused, Some(&old), &Offline), refused);
     }
 
     #[test]

@@ -23,8 +23,7 @@ rule!(
 );
 
 fn global_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let Some(old) = cx.old.as_ref().filter(|old| !old.databases.is_empty() && !may_correct_cluster(cx))
-    else {
+    let Some(old) = cx.old.as_ref().filter(|old| !old.databases.is_empty()) else {
         return;
     };
     let external = GLOBAL.field("external");
@@ -32,6 +31,7 @@ fn global_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     if known(old)
         && known(&cx.new)
         && moves(&global_endpoints(old.cluster), &global_endpoints(cx.new.cluster))
+        && !may_correct_cluster(cx)
     {
         let (from, to) = (etcd(old), etcd(&cx.new));
         let message = format!(
@@ -87,8 +87,8 @@ fn cells_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let is_managed = |view: &View<'_>| section_is_managed(view.spec(), ChildKind::MultiCell);
     let Some(old) = cx.old.as_ref().filter(|old| is_managed(old) && is_managed(&cx.new)) else { return };
     // With another root, every component restarts, and reads only new records.
-    if may_correct_cluster(cx)
-        && old.spec().global_topo_server.root_path != cx.new.spec().global_topo_server.root_path
+    if old.spec().global_topo_server.root_path != cx.new.spec().global_topo_server.root_path
+        && may_correct_cluster(cx)
     {
         return;
     }
