@@ -132,8 +132,8 @@ impl ImpactCalculator {
         consequences.extend(roots::departures(&served, &after, new));
         consequences.extend(roots::certificate(old, new));
         consequences.extend(clients::restricted(&before, &after));
-        let before = managed_by(new, parts(&before, &self.environment));
-        let after = parts(&after, &self.environment);
+        let before = managed_by(new, parts(before, &self.environment));
+        let after = parts(after, &self.environment);
         consequences.extend(removals(&before, &after, new, policy.or(of_etcd).unwrap_or_default()));
         consequences.extend(restarts(&before, &after, &reasons));
         for (part, before, after) in kept(&before, &after) {

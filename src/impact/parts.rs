@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::rc::Rc;
 
 use kube::ResourceExt;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::labels::Component;
 use multigres_crds::resolve::{Children, section_is_managed};
-use multigres_crds::v1alpha1::{MultiShardSpec, MultigresCluster};
+use multigres_crds::v1alpha1::{MultiCell, MultiShardSpec, MultigresCluster, Unit};
 use multigres_crds::{defaults, labels, with_child_type};
 use strum::IntoEnumIterator;
 
@@ -101,7 +102,6 @@ impl Part {
 fn program(manifest: &Manifest) -> Option<Component> {
     let label = manifest.label(labels::COMPONENT)?;
     Some(match Component::iter().find(|component| component.as_str() == label)? {
-        Component::UnitGateway => Component::MultiGateway,
         Component::UnitOrch => Component::MultiOrch,
         Component::CellEtcd => Component::Etcd,
         component => component,
@@ -127,7 +127,7 @@ pub struct Built {
     /// The kind whose section decides if the object is managed.
     section: ChildKind,
     /// The object.
-    pub manifest: Manifest,
+    pub manifest: Rc<Manifest>,
 }
 
 impl Built {
@@ -165,16 +165,44 @@ impl Built {
 pub type Parts = BTreeMap<Part, Built>;
 
 /// The parts that are built from these children.
-pub fn parts(children: &Children, environment: &Environment) -> Parts {
-    let mut parts = Parts::new();
+pub fn parts(mut children: Children, environment: &Environment) -> Parts {
+    let of_units = children.cells.extract_if(.., |cell| cell.spec.unit.is_some());
+    let mut parts = gateways_of_units(of_units, environment);
     for kind in ChildKind::ALL {
         with_child_type!(kind, K => for child in children.all::<K>() {
             // The etcd of a cell belongs to the section of the cells.
             let section = if child.labels().contains_key(labels::CELL) { ChildKind::MultiCell } else { kind };
             for manifest in child.workloads(environment) {
-                parts.extend(Part::of(&manifest).map(|part| (part, Built { section, manifest })));
+                parts.extend(Part::of(&manifest).map(|part| (part, Built { section, manifest: manifest.into() })));
             }
         });
+    }
+    parts
+}
+
+/// A cluster may have thousands of these, most of which differ only in their names and roots. So they are built without
+/// their unit, and equal ones only once.
+fn gateways_of_units(cells: impl Iterator<Item = MultiCell>, environment: &Environment) -> Parts {
+    let (mut parts, mut known) = (Parts::new(), Vec::<(MultiCell, Rc<Manifest>)>::new());
+    for mut cell in cells {
+        let Some(unit) = cell.spec.unit.take() else { continue };
+        let own_root = unit.names("").root("");
+        for topology in [&mut cell.spec.global_topology, &mut cell.spec.topology] {
+            topology.root_path = topology.root_path.replace(&own_root, "");
+        }
+        let Unit { database, table_group, shard: range } = *unit;
+        let part = Part::Component {
+            name: Component::MultiGateway.as_str(),
+            cell: Some(cell.spec.cell.clone()),
+            unit: Some(ShardName { database, table_group, range }),
+        };
+        let equal = known.iter().rfind(|(other, _)| other.spec == cell.spec);
+        let manifest = equal.map(|(_, manifest)| Rc::clone(manifest)).or_else(|| {
+            let manifest = Rc::new(cell.workloads(environment).pop()?);
+            known.push((cell, Rc::clone(&manifest)));
+            Some(manifest)
+        });
+        parts.extend(manifest.map(|manifest| (part, Built { section: ChildKind::MultiCell, manifest })));
     }
     parts
 }
