@@ -18,6 +18,9 @@ mod container;
 mod first_backup;
 pub mod first_copy;
 mod hang;
+pub mod import;
+mod initdb;
+pub mod job;
 mod key_reload;
 mod manifest;
 mod multi_admin;
@@ -53,6 +56,7 @@ use std::time::Duration;
 use multigres_certs::Timing;
 use multigres_crds::defaults;
 
+pub use initdb::CHECK_INITDB;
 pub use manifest::{Manifest, Ownership};
 pub use multi_cell::READS;
 pub use multi_shard::disruption_budget;

@@ -52,6 +52,8 @@ pub enum EventReason {
     PoolerRegistered,
     /// An instance that is no longer wanted was removed from the cohort, whose members elect the primary.
     CohortMemberRemoved,
+    /// An import is complete, was abandoned, or was ignored because the database has data.
+    ImportEnded,
     /// The orchestrators start in all cells, because the startup of the cluster is complete or took too long.
     BringUpEnded,
     /// The gateways of the cells were restarted, because a database that shared them has left.

@@ -3,6 +3,7 @@
 
 mod changes;
 mod clients;
+mod contents;
 mod parts;
 mod release;
 mod roots;
@@ -60,6 +61,7 @@ enum Disruption {
     Restarted,
     ScaledDown,
     Released,
+    Extended,
     Grown,
     ScaledUp,
 }
@@ -73,7 +75,7 @@ impl Disruption {
             Self::ClientsRestricted | Self::InstancesRestarted | Self::Restarted | Self::ScaledDown => {
                 Severity::Disruptive
             }
-            Self::Released | Self::Grown | Self::ScaledUp => Severity::Harmless,
+            Self::Released | Self::Extended | Self::Grown | Self::ScaledUp => Severity::Harmless,
         }
     }
 }
@@ -132,6 +134,7 @@ impl ImpactCalculator {
         consequences.extend(roots::departures(&served, &after, new));
         consequences.extend(roots::certificate(old, new));
         consequences.extend(clients::restricted(&before, &after));
+        consequences.extend(contents::changed(&before, &after));
         let before = managed_by(new, parts(before, &self.environment));
         let after = parts(after, &self.environment);
         consequences.extend(removals(&before, &after, new, policy.or(of_etcd).unwrap_or_default()));

@@ -39,7 +39,7 @@ fn statements(file: &str, text: &str) -> Vec<String> {
 
 /// The functions, relations and types that a statement names without their schema.
 fn unqualified(statement: &str) -> Vec<String> {
-    const SYNTAX: [&str; 5] = ["array", "coalesce", "greatest", "operator", "in"];
+    const SYNTAX: [&str; 7] = ["array", "cast", "coalesce", "greatest", "nullif", "operator", "in"];
     let statement = statement.to_lowercase();
     let is_part = |c: char| c.is_alphanumeric() || c == '_' || c == '.';
     let (mut names, mut at) = (Vec::new(), 0);

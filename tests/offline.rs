@@ -7,5 +7,7 @@ mod compatibility;
 mod conduct;
 mod differential;
 mod docs;
+mod import;
+mod postgres;
 mod revisions;
 mod validate;

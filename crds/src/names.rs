@@ -265,6 +265,11 @@ impl Shard<'_> {
         self.name() + "-restore"
     }
 
+    /// Name of the Job that imports the data of the shard, and of its claim and its NetworkPolicy.
+    pub fn import(&self) -> String {
+        self.name() + "-import"
+    }
+
     /// Name of the Job that tests the newest backup, and of its claim.
     pub fn drill(&self) -> String {
         self.name() + "-drill"
@@ -449,6 +454,7 @@ mod tests {
             (SAMPLE.pgbackrest(), "example-multigres-cluster-users-db-defau-xpli4j72-pgbackrest"),
             (SAMPLE.monitor(), "example-multigres-cluster-users-db-defau-xpli4j72-monitor"),
             (SAMPLE.restore(), "example-multigres-cluster-users-db-defau-xpli4j72-restore"),
+            (SAMPLE.import(), "example-multigres-cluster-users-db-defau-xpli4j72-import"),
             (SAMPLE.drill(), "example-multigres-cluster-users-db-defau-xpli4j72-drill"),
             (SAMPLE.pooler_service_id("us-east-1-primary"), "ke5e55qe"),
         ] {

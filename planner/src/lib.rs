@@ -3,6 +3,8 @@
 
 pub mod backup;
 pub mod etcd;
+pub mod extensions;
+pub mod import;
 pub mod logins;
 pub mod password;
 pub mod roles;

@@ -6,6 +6,6 @@ mod plan;
 mod protection;
 mod scram;
 
-pub use plan::{FoundRole, MONITOR, Membership, ROLES, RolePlan, WantedRole, plan, set_password};
+pub use plan::{ACCESS, FoundRole, MONITOR, Membership, ROLES, RolePlan, WantedRole, plan, set_password};
 pub use protection::{SEARCH_PATH, protection, settings_of_superuser};
 pub use scram::{is_hash, is_verifier_of, secret_digest};

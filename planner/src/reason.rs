@@ -56,6 +56,8 @@ pub enum Reason {
     AwaitingBackup,
     /// A planned change of the primary waits until it has archived its WAL, or has made no progress with it for ten minutes.
     AwaitingArchive,
+    /// A rollout keeps the primary until an import from this database has ended, because that copy would start again.
+    AwaitingImport,
     /// A backup waits until pods of the shard have been replaced or removed, for half an hour at most.
     AwaitingRollout,
     /// A change or the renewal of a certificate waits for one of `spec.changes.windows`. The message says when it begins.
@@ -200,7 +202,18 @@ pub enum Reason {
     Restored,
     /// A backup could not be restored. The message names the step that failed, and says what to do.
     RestoreFailed,
-    /// The database had data already, so no backup was restored.
+    /// The data is being imported. The connection Secrets appear afterwards.
+    Importing,
+    /// The data was imported.
+    Imported,
+    /// An import cannot continue. The message names the step that failed, and says what to do.
+    ImportFailed,
+    /// `importFrom` was removed before the import was complete. The database keeps what was copied.
+    ImportAbandoned,
+    /// The PostgreSQL image lacks an extension, or PostgreSQL refuses to create or update it. Use another image, or
+    /// correct `extensions`.
+    ExtensionUnavailable,
+    /// The database had data already, so nothing was restored or imported.
     HasData,
 }
 
@@ -243,6 +256,8 @@ impl Reason {
                 | Self::TopologyQuorumLost
                 | Self::TopologyMemberLost
                 | Self::RestoreFailed
+                | Self::ImportFailed
+                | Self::ExtensionUnavailable
         )
     }
 }

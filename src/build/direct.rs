@@ -26,17 +26,26 @@ fi
 
 /// `host:port` of all instances that can be the primary, separated by commas. None without direct access.
 pub fn hosts(shard: &MultiShard) -> Option<String> {
-    let (spec, namespace) = (&shard.spec, &shard.namespace().unwrap_or_default());
-    spec.direct_access.as_ref()?;
-    let voters = spec.voting_pools().flat_map(|pool| {
-        let set = spec.names().pool(&pool.name);
-        (0..pool.replicas).map(move |at| names::instance(&set, at))
-    });
-    let mut pods: Vec<String> = voters.collect();
+    shard.spec.direct_access.as_ref()?;
+    let mut hosts = voters(shard);
     // The handover of a primary that leaves may wait for hours.
-    let primary = shard.status.as_ref().and_then(|status| status.primary.clone());
-    pods.extend(primary.filter(|primary| !pods.contains(primary)));
-    Some(pods.iter().map(|pod| format!("{pod}.{namespace}.svc:{POSTGRES}")).collect::<Vec<_>>().join(","))
+    let primary =
+        shard.status.as_ref().and_then(|status| status.primary.as_ref()).map(|pod| host(shard, pod));
+    hosts.extend(primary.filter(|primary| !hosts.contains(primary)));
+    Some(hosts.iter().map(|host| format!("{host}:{POSTGRES}")).collect::<Vec<_>>().join(","))
+}
+
+/// Host names of the instances that the spec lets vote.
+pub fn voters(shard: &MultiShard) -> Vec<String> {
+    let voters = shard.spec.voting_pools().flat_map(|pool| {
+        let set = shard.spec.names().pool(&pool.name);
+        (0..pool.replicas).map(move |at| host(shard, &names::instance(&set, at)))
+    });
+    voters.collect()
+}
+
+fn host(shard: &MultiShard, pod: &str) -> String {
+    format!("{pod}.{}.svc", shard.namespace().unwrap_or_default())
 }
 
 /// The volume with the certificate.

@@ -12,10 +12,10 @@ use k8s_openapi::api::networking::v1::{
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::api::ObjectMeta;
 use multigres_crds::labels::{self, Labels};
-use multigres_crds::v1alpha1::PodSettings;
+use multigres_crds::v1alpha1::{MultiShardSpec, PodSettings};
 
 use super::object::selector;
-use super::ports::{ETCD_METRICS, EXPORTER_METRICS, METRICS, PGCTLD_METRICS};
+use super::ports::{ETCD_METRICS, EXPORTER_METRICS, METRICS, PGCTLD_METRICS, POSTGRES};
 use super::{Environment, Manifest, ranges};
 
 /// Label with the name of a namespace, which Kubernetes sets.
@@ -48,6 +48,27 @@ pub fn clients_policy(
         ports: Some(ports.into_iter().map(tcp).collect()),
     };
     with_ingress(metadata, labels, vec![clients, from_cluster(cluster, env)], pods)
+}
+
+/// The policy that lets the pods of a database connect to the PostgreSQL of its source in another cluster. It repeats the rule
+/// of that cluster, whose pods it would otherwise cut off at the moment at which their own policy is removed.
+pub fn import_policy(
+    metadata: ObjectMeta,
+    source: &MultiShardSpec,
+    target: &MultiShardSpec,
+    env: &Environment,
+) -> Option<Manifest> {
+    if source.cluster == target.cluster {
+        return None;
+    }
+    let labels = [(labels::CLUSTER, &target.cluster), (labels::DATABASE, &target.database)];
+    let pods = selector(labels.map(|(key, value)| (key.to_owned(), value.clone())).into());
+    let importers = NetworkPolicyIngressRule {
+        from: Some(vec![NetworkPolicyPeer { pod_selector: Some(pods), ..Default::default() }]),
+        ports: Some(vec![tcp(POSTGRES)]),
+    };
+    let ingress = vec![importers, from_cluster(&source.cluster, env)];
+    with_ingress(metadata, &Labels::of_shard(&source.names()), ingress, &source.pods)
 }
 
 fn tcp(port: i32) -> NetworkPolicyPort {

@@ -23,8 +23,8 @@ use super::ports::{
     EXPORTER_METRICS, PGBACKREST, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP, POSTGRES,
 };
 use super::{
-    Environment, bucket_check, direct, first_backup, first_copy, hang, internal_tls, key_reload, own_image,
-    pgbackrest, pgpass, pre_stop, recovery, repository, server_log, topology, user_name, volume,
+    Environment, bucket_check, direct, first_backup, first_copy, hang, initdb, internal_tls, key_reload,
+    own_image, pgbackrest, pgpass, pre_stop, recovery, repository, server_log, topology, user_name, volume,
 };
 
 /// Mount path of a shard's backup volume, which is also the `path` in the topology's Database record.
@@ -112,6 +112,7 @@ impl<'a> Pooler<'a> {
         let init_containers = own_image::init_containers(pool)
             .into_iter()
             .chain(own_image::assumption_check(settings, pool, PGCTLD))
+            .chain(initdb::check(self.shard, pool))
             .chain(bucket_check::init_container(self.shard, pool))
             .chain(first_copy::init_container(self.shard, pool));
         Pod {
@@ -152,10 +153,7 @@ impl<'a> Pooler<'a> {
             // needs it.
             args.push("--grpc-bind-address=127.0.0.1".to_owned());
         }
-        if self.shard.pods.has(Feature::QuickInitdb) {
-            // The new directory is only backed up. Every instance then starts from this backup.
-            args.push("--pg-initdb-args=--no-sync".to_owned());
-        }
+        args.extend(initdb::flag(self.shard));
         let mut mounts = self.shared_mounts();
         mounts.push(volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH));
         mounts.push(volume::mount(SHARED_MEMORY, "/dev/shm"));
@@ -371,7 +369,7 @@ pub fn s3_credentials(s3: &S3Backup) -> Vec<EnvVar> {
 }
 
 /// A short digest that is the same in every version of the operator.
-fn digest(text: &str) -> String {
+pub fn digest(text: &str) -> String {
     let bits = Sha256::digest(text)[..8].iter().fold(0_u64, |bits, byte| bits << 8 | u64::from(*byte));
     format!("{bits:016x}")
 }

@@ -7,16 +7,12 @@
 # drill   restores the newest backup with all WAL, and reads all data once.
 #
 # Further arguments are passed to `pgbackrest restore`. Each finished step leaves a mark on the volume, so that the next pod
-# resumes after it. The termination message has the result, or the failed step and the reason. The exit code is 75 if another
-# attempt would fail in the same way; pgBackRest uses this code for a backup that does not exist.
-set -eu
+# resumes after it.
 
 STATE=/data/restore
 SOCKETS=/data/pg_sockets
 export PGDATA=/data/pg_data
 SERVER_LOG=$STATE/postgresql.log
-LAST_WORDS=${LAST_WORDS:-/dev/termination-log}
-REFUSED=75
 
 # The environment has the settings of the repository. But the script that fetches WAL needs a configuration file.
 export PGBACKREST_CONFIG=/data/pgbackrest/pgbackrest.conf PGBACKREST_STANZA=multigres PGBACKREST_PROCESS_MAX=4
@@ -24,82 +20,21 @@ export PGBACKREST_PG1_PATH="$PGDATA" PGBACKREST_PG1_SOCKET_PATH="$SOCKETS"
 export PGBACKREST_LOCK_PATH="$STATE/lock" PGBACKREST_SPOOL_PATH="$STATE/spool" PGBACKREST_LOG_PATH="$STATE"
 export PGBACKREST_LOG_LEVEL_FILE=info PGBACKREST_LOG_LEVEL_CONSOLE=info
 export PGBACKREST_COMPRESS_TYPE=zst PGBACKREST_START_FAST=y PGBACKREST_EXPIRE_AUTO=n
-# The owner of a database may have shadowed built-in names, and changed its settings. These options of every session override
-# them.
-export PGOPTIONS="-c search_path=pg_catalog,pg_temp -c role=none -c standard_conforming_strings=on -c client_encoding=UTF8 \
--c default_transaction_read_only=off -c local_preload_libraries= -c statement_timeout=0 -c idle_session_timeout=0 \
--c idle_in_transaction_session_timeout=0 -c password_encryption=scram-sha-256 -c lock_timeout=0 -c temp_file_limit=-1 \
--c default_tablespace= -c exit_on_error=off -c session_preload_libraries="
 # An earlier container may have left these locks, and other processes may have its process ids now.
 rm -f "$PGDATA/postmaster.pid"
 mkdir -p "$STATE" "$SOCKETS" /data/pgbackrest
 : >"$PGBACKREST_CONFIG"
 
-# Prints its arguments as they are. `echo` would interpret backslashes.
-line() {
-    printf '%s\n' "$*"
-}
-
-say() {
-    line "restore: $*"
-}
-
-fail() {
-    line "$*" >"$STATE/why"
-    exit 1
-}
-
-refuse() {
-    line "$*" >"$STATE/why"
-    exit "$REFUSED"
-}
-
-# Prints the last error in a log. Indented lines are details of pgBackRest, so the lines of PostgreSQL must not be
-# indented. Logins that PostgreSQL refuses during its recovery do not count.
-last_error() {
-    sed -n '/^ /d; /FATAL: *the database system is /d; s/\(ERROR\|FATAL\|PANIC\|error\): *\(\[[0-9]*\]: *\)\{0,1\}/\n/; s/.*\n//p' "$1" | tail -n 1
-}
-
-# Writes the termination message.
-finish() {
-    code=$?
-    [ "$code" = 0 ] || [ ! -f "$SERVER_LOG" ] || tail -n 30 "$SERVER_LOG"
-    # The recorder's file is complete only after its pipe is closed.
-    exec >/dev/null 2>&1
-    wait "$recorder" || true
-    if [ "$code" = 0 ]; then
-        cat "$STATE/result" >"$LAST_WORDS"
-    elif [ -s "$STATE/why" ]; then
-        line "$step: $(cat "$STATE/why")" >"$LAST_WORDS"
-    else
-        why=$(last_error "$STATE/output")
-        # pgBackRest treats an unreadable repository as empty, and logs the cause as a warning.
-        cause=$(sed -n 's/^ *[A-Za-z]*Error: //p' "$STATE/output" | tail -n 1)
-        [ -z "$cause" ] || code=1
-        line "$step: ${why:-ended with code $code}${cause:+ ($cause)}" >"$LAST_WORDS"
-    fi
-    exit "$code"
-}
-
-step=start
 runs=
-rm -f "$STATE/why" "$STATE/pipe"
-mkfifo "$STATE/pipe"
-tee "$STATE/output" <"$STATE/pipe" &
-recorder=$!
-exec >"$STATE/pipe" 2>&1
-trap finish EXIT
+record
 
 # Runs the step named $1 unless it is marked as done. $2 is its function, which gets the remaining arguments.
 take() {
-    step=$1
     mark=$STATE/$2.done
-    shift
     if [ -f "$mark" ]; then
-        say "$step: done before"
+        say "$1: done before"
     else
-        say "$step"
-        "$@"
+        run "$@"
         touch "$mark"
     fi
 }

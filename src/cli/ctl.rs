@@ -18,8 +18,10 @@ mod restore;
 mod session;
 mod shards;
 mod status;
+mod successor;
 mod switchover;
 mod target;
+mod upgrade;
 
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -76,6 +78,7 @@ enum LiveCommand {
     Resume(change::ResumeArgs),
     Backup(backup::Args),
     Restore(restore::Args),
+    Upgrade(upgrade::Args),
     Psql(psql::Args),
     Logs(logs::Args),
     Switchover(switchover::Args),
@@ -102,6 +105,7 @@ fn live<'a>(session: &'a Session, command: &'a LiveCommand) -> LocalBoxFuture<'a
         LiveCommand::Resume(args) => Box::pin(change::resume(session, args)),
         LiveCommand::Backup(args) => Box::pin(backup::run(session, args)),
         LiveCommand::Restore(args) => Box::pin(restore::run(session, args)),
+        LiveCommand::Upgrade(args) => Box::pin(upgrade::run(session, args)),
         LiveCommand::Psql(args) => Box::pin(psql::run(session, args)),
         LiveCommand::Logs(args) => Box::pin(logs::run(session, args)),
         LiveCommand::Switchover(args) => Box::pin(switchover::run(session, args)),

@@ -59,6 +59,26 @@ fn changes_without_effect_on_pods_are_not_listed() {
 }
 
 #[test]
+fn a_cutover_and_extensions_are_announced() {
+    let with = |cutover: bool, extension: &str| {
+        let mut cluster: Value = serde_saphyr::from_str(SAMPLE).unwrap();
+        let spec = &mut cluster["spec"]["databases"]["templates"][0]["spec"];
+        spec["importFrom"] = json!({"method": "Logical", "cluster": "old", "cutover": cutover});
+        spec["extensions"] = json!([{"name": extension}]);
+        cluster
+    };
+    assert_eq!(
+        between(with(false, "a"), with(true, "b")),
+        [
+            r#"database "users_db": cutover: its source becomes read-only, and the sessions there end"#,
+            r#"database "users_db": extension "a" stays, and is no longer updated"#,
+            r#"database "users_db": extension "b" is created or updated"#,
+        ]
+    );
+    assert!(between(with(true, "a"), with(false, "a")).is_empty());
+}
+
+#[test]
 fn a_move_of_backups_removes_no_volume() {
     let lines =
         consequences(|cluster| cluster["spec"]["backup"] = json!({"s3": {"bucket": "b", "region": "r"}}));

@@ -7,14 +7,14 @@ use k8s_openapi::jiff::Timestamp;
 use serde_json::Value;
 
 use super::placement::PodPlacement;
-use crate::build::{ROOT_FLAG, renewed};
+use crate::build::{CHECK_INITDB, ROOT_FLAG, renewed};
 
 /// The containers that serve: the first one runs PostgreSQL, and clients and standbys connect through the second.
 /// Other containers, such as an exporter or an injected sidecar, may fail without affecting clients.
 const SERVING: [&str; 2] = ["pgctld", "multipooler"];
 
 /// The init containers that prepare the image of PostgreSQL. They fail if an image does not meet the requirements.
-const PREPARING: [&str; 2] = ["install-pgctld", "check-image"];
+const PREPARING: [&str; 3] = ["install-pgctld", "check-image", CHECK_INITDB];
 /// The init container that checks the bucket of a new shard.
 const CHECK_BUCKET: &str = "check-bucket";
 /// The init container that copies the data of a new instance.

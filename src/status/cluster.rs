@@ -210,6 +210,7 @@ fn databases(view: &ClusterView) -> BTreeMap<String, DatabaseStatus> {
             initialized: initialized(view, name, &shards),
             shards: shards.iter().filter_map(|shard| shard.spec.address()).collect(),
             backup: over_all(shards.iter().map(|shard| shard.status.as_ref()?.backup.as_ref())),
+            import: shards.iter().find_map(|shard| shard.status.as_ref()?.import.clone()),
         };
         (name.clone(), status)
     });

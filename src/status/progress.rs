@@ -2,7 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::SignedDuration;
-use multigres_crds::v1alpha1::CopyProgress;
+use multigres_crds::v1alpha1::{CopyProgress, ImportStatus};
 
 /// The last progress in an output.
 pub fn read(output: &str, time: Time) -> Option<CopyProgress> {
@@ -17,11 +17,23 @@ pub fn read(output: &str, time: Time) -> Option<CopyProgress> {
 /// One line for a terminal.
 pub fn bar(progress: &CopyProgress) -> String {
     let CopyProgress { bytes, total_bytes, bytes_per_second, seconds_left, .. } = *progress;
-    let percent =
-        usize::try_from(bytes.saturating_mul(100) / total_bytes.max(1)).unwrap_or_default().min(100);
     let left = seconds_left.map(|left| format!(", {:#} left", SignedDuration::from_secs(left)));
-    let (done, left) = ("#".repeat(percent / 5), left.unwrap_or_default());
-    format!("[{done:-<20}] {percent}% of {}, {}/s{left}", size(total_bytes), size(bytes_per_second))
+    format!("{}, {}/s{}", share(bytes, total_bytes), size(bytes_per_second), left.unwrap_or_default())
+}
+
+/// The same for an import. A copy has no bloat, so it may be complete with fewer bytes than its source.
+pub fn import_bar(import: &ImportStatus) -> String {
+    let (total, tables) = (import.total_bytes.unwrap_or_default(), import.copied_tables.zip(import.tables));
+    let is_copied = tables.is_some_and(|(copied, all)| copied >= all);
+    let bytes = if is_copied { total } else { import.bytes.unwrap_or_default().min(total - total / 100) };
+    let tables = tables.map(|(copied, all)| format!("{copied} of {all} tables"));
+    let lag = import.lag_bytes.map(|lag| format!("lag {}", size(lag)));
+    [Some(share(bytes, total)), tables, lag].into_iter().flatten().collect::<Vec<_>>().join(", ")
+}
+
+fn share(bytes: i64, total: i64) -> String {
+    let percent = usize::try_from(bytes.saturating_mul(100) / total.max(1)).unwrap_or_default().min(100);
+    format!("[{:-<20}] {percent}% of {}", "#".repeat(percent / 5), size(total))
 }
 
 /// A number of bytes in the largest unit that leaves two digits.

@@ -2,7 +2,6 @@
 
 mod cron;
 mod parameters;
-mod server;
 mod values;
 
 use std::collections::BTreeMap;

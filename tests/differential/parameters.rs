@@ -7,8 +7,8 @@ use multigres_webhooks::judge::{self, Context};
 use multigres_webhooks::report::Report;
 use serde_json::{Value, json};
 
-use super::server::Server;
 use super::values;
+use crate::postgres::Server;
 
 const VERSIONS: [&str; 3] = ["15.18", "16.14", "17.10"];
 /// Libraries that come with PostgreSQL and have parameters.

@@ -6,6 +6,7 @@ pub mod backups;
 mod changes;
 pub mod children;
 mod documentation;
+mod imports;
 mod naming;
 mod offline;
 mod parameters;
@@ -75,6 +76,7 @@ fn creations() -> impl Iterator<Item = &'static Case> {
         .chain(units::CASES)
         .chain(primaries::CASES)
         .chain(changes::CASES)
+        .chain(imports::CASES)
 }
 
 pub fn sound() -> Value {

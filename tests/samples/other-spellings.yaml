@@ -1,5 +1,5 @@
 # Fields that cannot be combined with those of every-field.yaml: the older spelling of the pooler, backups on a
-# volume, other targets of a restore, and TLS between the components.
+# volume, other targets of a restore, imports, and TLS between the components.
 apiVersion: multigres.com/v1alpha1
 kind: MultigresCluster
 metadata:
@@ -64,3 +64,15 @@ spec:
                     replicas: 2
                     dataVolumeClaimTemplate: *volume
                     multipooler: {image: "example.com/pool/multipooler:v1", resources: *resources}
+      - name: imported
+        spec:
+          importFrom: {method: Logical, secretRef: {name: former}, database: shop, convert: true, cutover: true}
+          initdb: {encoding: UTF8, locale: en_US.UTF-8, collation: C, icuLocale: de-DE}
+          extensions: [{name: hstore, version: "1.8", schema: tools}]
+          pools: &pools
+            - cell: zone-a
+              primary: {replicas: 2, dataVolumeClaimTemplate: *volume}
+      - name: upgraded
+        spec:
+          importFrom: {cluster: spellings, database: short}
+          pools: *pools

@@ -23,6 +23,8 @@ mod forced_rollouts;
 mod ignored_settings;
 mod images;
 mod immutable;
+mod imports;
+mod initdb;
 mod internal_tls;
 mod kubernetes;
 mod logins;
@@ -139,6 +141,7 @@ pub const RULES: &[Rule] = &[
     statement_timeouts::C36,
     multigres_version::C37,
     changes::C38,
+    initdb::C39,
     immutable::U01,
     topology_moves::U02,
     etcd_members::U03,
@@ -158,6 +161,7 @@ pub const RULES: &[Rule] = &[
     units::U18,
     primaries::U19,
     immutable::U20,
+    initdb::U22,
     standalone::K03,
     standalone::K04,
     shared_gateways::K07,
@@ -170,6 +174,9 @@ pub const RULES: &[Rule] = &[
     restores::R03,
     restores::R04,
     restores::R05,
+    imports::I01,
+    imports::I02,
+    imports::I03,
     parameters::P01,
     parameters::P02,
     parameters::P03,
@@ -200,6 +207,7 @@ pub const WARNINGS: &[Rule] = &[
     units::W34,
     logins::L04,
     logins::L03,
+    imports::I04,
     forced_rollouts::W19,
     lost_instances::W22,
     parameters::W31,
@@ -207,6 +215,7 @@ pub const WARNINGS: &[Rule] = &[
     storage::W14,
     images::W01,
     own_images::W26,
+    initdb::W42,
     multigres_version::W37,
     priorities::W28,
     schedules::B04,

@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::backup::{Backup, RestoreFrom};
 use super::common::*;
+use super::import::ImportFrom;
 use super::pods::*;
-use super::postgresql::PostgresqlSettings;
+use super::postgresql::{Extension, Initdb, PostgresqlSettings};
 use super::primaries::PrimaryPreference;
 use super::unit::UnitGateway;
 use super::volumes::VolumeClaimTemplate;
@@ -122,6 +123,17 @@ pub struct DatabaseTemplateSpec {
     /// The backup from which the database is restored. Ignored once the database has data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore_from: Option<Box<RestoreFrom>>,
+    /// The running PostgreSQL from which the new database is filled. Its connection Secrets appear afterwards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub import_from: Option<Box<ImportFrom>>,
+    /// Encoding and locale. Cannot be changed once there is data. A restored database has those of its backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub initdb: Option<Box<Initdb>>,
+    /// Extensions that the operator creates and updates. One that is removed from the list is not dropped.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 50))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
+    pub extensions: Vec<Extension>,
     /// Deletes the data volume of an instance that can no longer follow the primary, and restores a new one from
     /// the backup. This happens to one instance at a time, and only if a rewind did not help, and the primary and
     /// another instance have every commit. Only unacknowledged writes are lost. Default: false.

@@ -11,7 +11,9 @@ use super::backup::{Backup, RestoreClaim, RestoreFrom, RestoreRepository, S3Back
 use super::common::*;
 use super::databases::{DatabaseRole, PoolType};
 use super::gateway::GatewayTls;
+use super::import::{ImportFrom, ImportStatus};
 use super::pods::*;
+use super::postgresql::{Extension, Initdb};
 use super::primaries::{PrimaryPreference, Switchover, SwitchoverStatus};
 use super::status::{BackupStatus, CopyProgress, ReadSecret, RolloutStatus, Truth};
 use super::unit::{ShardAddress, Unit};
@@ -88,6 +90,17 @@ pub struct MultiShardSpec {
     /// The backup from which the shard is restored. Ignored once the shard has data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore_from: Option<Box<RestoreFrom>>,
+    /// The running PostgreSQL from which the new database is filled. Its connection Secrets appear afterwards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub import_from: Option<Box<ImportFrom>>,
+    /// Encoding and locale. Cannot be changed once there is data. A restored database has those of its backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub initdb: Option<Box<Initdb>>,
+    /// Extensions that the operator creates and updates. One that is removed from the list is not dropped.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 50))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
+    pub extensions: Vec<Extension>,
     /// Retention of data and backup volumes.
     #[serde(default)]
     pub persistent_volume_claim_retention_policy: RetentionPolicy,
@@ -390,6 +403,9 @@ pub struct MultiShardStatus {
     /// The pods that copy a backup to their volume, by name: new instances, and that of a restore.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub copies: BTreeMap<String, CopyProgress>,
+    /// Progress of `importFrom`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub import: Option<ImportStatus>,
     /// Roles for applications and for the PostgreSQL exporter that can log in.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 101))]

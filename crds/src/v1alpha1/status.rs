@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::changes::ChangesStatus;
+use super::import::ImportStatus;
 use super::unit::ShardAddress;
 
 /// An observed fact. `Unknown` until it has been observed.
@@ -196,6 +197,9 @@ pub struct DatabaseStatus {
     /// Backups, over all shards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupStatus>,
+    /// Progress of `importFrom`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub import: Option<ImportStatus>,
 }
 
 /// Backups, as far as they were observed.

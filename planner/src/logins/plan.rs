@@ -10,7 +10,7 @@ use super::scram::is_verifier_of;
 /// Query for all roles. Its result is JSON, a list of [`FoundRole`].
 pub const ROLES: &str = include_str!("roles.sql");
 /// Statements that create the groups of applications, and grant them their rights.
-const ACCESS: &str = include_str!("access.sql");
+pub const ACCESS: &str = include_str!("access.sql");
 /// Group of the roles with the access `owner`.
 const OWNER: &str = "multigres_owner";
 /// The groups of applications: one for each kind of access, whose members have the rights of this access.

@@ -90,6 +90,12 @@ fn serving_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
     let (pod, purpose, action) = removals.chain(replacements).min_by_key(|(pod, purpose, _)| {
         (cost(shard, pod), *purpose == Purpose::Replace && shard.loses_its_vote(pod))
     })?;
+    // A surplus primary goes, because an import knows only the instances that the spec asks for.
+    let is_held = matches!(action, Action::End { cause: Cause::Outdated(_), .. })
+        && shard.membership(pod) == Membership::Primary;
+    if let Some(importer) = shard.importer.as_ref().filter(|_| is_held) {
+        return Some(Err(Wait::Import(importer.clone())));
+    }
     Some(may_go(shard, &pod.name, purpose).map(|()| action))
 }
 

@@ -47,6 +47,8 @@ pub struct ShardState {
     pub growth: Option<Growth>,
     /// The pod that this process rewinds, or tells about its primary.
     pub rewinding: Option<String>,
+    /// The MultiShard whose import would start again if the primary changed.
+    pub importer: Option<String>,
     /// Reason and message if the topology root or the backups belong to another cluster.
     pub foreign: Option<(Reason, String)>,
     /// The state of the topology root of the shard, while pods are left behind in another one.

@@ -25,6 +25,8 @@ pub enum Wait {
     Backup(String),
     /// The primary has yet to archive this number of WAL files.
     Archive(u32),
+    /// This MultiShard follows the primary through a replication slot, which another primary would lack.
+    Import(String),
     /// A volume grows.
     Growth(Growth),
     /// A new pod would not get the password that PostgreSQL has.
@@ -83,6 +85,7 @@ impl Wait {
             Self::Move(..) => Reason::SeparatingDatabases,
             Self::Backup(_) => Reason::AwaitingBackup,
             Self::Archive(_) => Reason::AwaitingArchive,
+            Self::Import(_) => Reason::AwaitingImport,
             Self::Growth(_) => Reason::AwaitingVolumeGrowth,
             Self::Foreign(reason, _) => *reason,
             Self::NoPrimary { .. } | Self::NoAnswer(_) => Reason::AwaitingTopology,
@@ -128,6 +131,7 @@ impl fmt::Display for Wait {
             Self::Rewind(pod) => write!(f, "pod {pod} is being repaired"),
             Self::Backup(pod) => write!(f, "pod {pod} takes a backup"),
             Self::Archive(files) => write!(f, "the primary has yet to archive {files} of its WAL files"),
+            Self::Import(shard) => write!(f, "the primary stays until the import into {shard} has ended"),
             Self::Growth(Growth { volume, size, wanted }) => {
                 write!(f, "volume {volume} has {size} of {wanted}")
             }

@@ -5,8 +5,12 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
-const SCRIPT: &str =
-    concat!(include_str!("../progress.sh"), include_str!("../fetch.sh"), include_str!("../restore.sh"));
+const SCRIPT: &str = concat!(
+    include_str!("../steps.sh"),
+    include_str!("../progress.sh"),
+    include_str!("../fetch.sh"),
+    include_str!("../restore.sh")
+);
 
 /// Replaces pgBackRest. Prints prepared files as descriptions of the repository, and logs every command that
 /// changes it.

@@ -179,7 +179,8 @@ pub async fn patch<K: Resource<DynamicType = ()> + DeserializeOwned>(
     merge(session, name, json!({ "spec": spec })).await
 }
 
-async fn merge<K: Resource<DynamicType = ()> + DeserializeOwned>(
+/// Applies a merge patch. Returns the object, and the warnings of the API server.
+pub async fn merge<K: Resource<DynamicType = ()> + DeserializeOwned>(
     session: &Session,
     name: &str,
     patch: Value,
@@ -191,7 +192,7 @@ async fn merge<K: Resource<DynamicType = ()> + DeserializeOwned>(
     Ok((serde_json::from_value(answer.object()?)?, warnings))
 }
 
-fn print_consequences(consequences: &[String]) -> io::Result<()> {
+pub fn print_consequences(consequences: &[String]) -> io::Result<()> {
     consequences.iter().try_for_each(|consequence| print_line(&format!("  {consequence}")))
 }
 

@@ -1,24 +1,21 @@
 //! `restore`: writes the manifest of a new cluster that is restored from a backup.
 
-use std::fs::{self, File};
-use std::io::{ErrorKind, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::bail;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use k8s_openapi::jiff::Timestamp;
-use kube::{Resource, ResourceExt};
+use kube::ResourceExt;
 use multigres_crds::v1alpha1::{MultigresCluster, RestoreFrom, RestoreTarget};
-use multigres_crds::{defaults, resolve};
 use multigres_webhooks::report::quote;
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use super::print_line;
 use super::session::{Session, failed};
+use super::successor::{self, Outcome, Proposal};
 use super::target::Target;
-use super::{plan, print_line};
 use crate::cli::{Exit, UNUSABLE};
-use crate::yaml;
 
 /// Restore a database as a new cluster
 ///
@@ -82,46 +79,18 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
         );
     }
     let manifest = manifest(&cluster, &database, &args.to, args.moment.target().as_ref())?;
-    let file = args.output.clone().unwrap_or_else(|| format!("{}.yaml", args.to).into());
-    write_new(&file, manifest)?;
-    print_line(&format!("{} has the manifest", file.display()))?;
-    if plan::show(session, std::slice::from_ref(&file)).await? == UNUSABLE {
-        return Ok(ExitCode::from(UNUSABLE));
+    let proposal = Proposal { manifest, file: args.output.as_deref(), purpose: "restore the database" };
+    match proposal.carry_out(session, args.yes).await? {
+        Outcome::Refused => return Ok(ExitCode::from(UNUSABLE)),
+        Outcome::Shown => return Ok(ExitCode::SUCCESS),
+        Outcome::Created => {}
     }
     let options = session.options();
-    if !args.yes {
-        let create = format!("kubectl create --save-config -f {}{options}", file.display());
-        print_line(&format!("to restore the database, run: {create}"))?;
-        return Ok(ExitCode::SUCCESS);
-    }
-    let created = session.kubectl().args(["create", "--save-config", "-f"]).arg(&file).status();
-    if !created.context("kubectl, which creates the cluster, cannot be started")?.success() {
-        bail!("the cluster was not created; its manifest is in {}", file.display());
-    }
     print_line(&format!(
         "to follow the restore, run: kubectl multigres status {} --watch{options}",
         args.to
     ))?;
     Ok(ExitCode::SUCCESS)
-}
-
-/// Writes a manifest to a new file. An existing file is kept, because it may have been edited. This is an error unless
-/// it has the same content, as after a run without `--yes`.
-fn write_new(file: &Path, manifest: Value) -> anyhow::Result<()> {
-    let mut text = Vec::new();
-    yaml::write(&[manifest], &mut text)?;
-    match File::create_new(file) {
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-            let is_same = fs::read(file).is_ok_and(|existing| existing == text);
-            ensure!(
-                is_same,
-                "{} exists already; delete it, or name another file with --output",
-                file.display()
-            );
-            Ok(())
-        }
-        out => out.and_then(|mut out| out.write_all(&text)).with_context(|| file.display().to_string()),
-    }
 }
 
 /// The manifest of a cluster like the old one, but with only the restored database.
@@ -131,56 +100,15 @@ fn manifest(
     name: &str,
     target: Option<&RestoreTarget>,
 ) -> anyhow::Result<Value> {
-    let mut spec = cluster.spec.clone();
-    if cluster.name_any() == name {
-        bail!("{} is the old cluster; give the new one another name", quote(name));
-    }
-    // These settings only concern the old cluster.
-    (spec.paused, spec.restarted_at, spec.force_rollout_at, spec.workload_revision) =
-        (None, None, None, None);
-    spec.switchover = None;
-    let databases = spec.databases.get_or_insert_default();
-    databases.templates.retain(|template| template.name == database);
-    // Admission stores the only database of the new cluster here.
-    let default_database = databases.default_database.take();
-    let has_units = default_database.is_some();
-    // The database gets the gateways of the cells, which must not expose it further than its own did.
-    if default_database.is_some_and(|name| name != database) {
-        let unit_of = databases.templates.first().map(|template| &template.spec);
-        for cell in &mut spec.cells.templates {
-            let service = resolve::gateway(&cluster.spec, Some(cell), unit_of).service;
-            cell.spec.multi_gateway.get_or_insert_default().service = Some(service);
-        }
-    }
-    for template in &mut databases.templates {
-        // Without units, no other table group has ever had data.
-        template.spec.table_groups.retain(|group| has_units || group.name == defaults::TABLE_GROUP);
-        let from = RestoreFrom {
-            cluster: Some(cluster.name_any()),
-            target: target.cloned(),
-            ..RestoreFrom::default()
-        };
-        template.spec.restore_from = Some(Box::new(from));
-    }
-    // If both clusters use the same etcd, each needs its own path. A managed one, also that of a cell, is not shared.
-    let own = |path: &str| format!("{path}-{name}");
-    if spec.global_topo_server.external.is_some() {
-        spec.global_topo_server.root_path = own(&spec.global_topo_server.root_path);
-    }
-    let topologies = spec.cells.templates.iter_mut().filter_map(|cell| cell.spec.topo_server.as_mut());
-    for external in topologies.filter_map(|topology| topology.external.as_mut()) {
-        external.root_path = own(&external.root_path);
-    }
-    Ok(json!({
-        "apiVersion": MultigresCluster::api_version(&()),
-        "kind": MultigresCluster::kind(&()),
-        "metadata": { "name": name, "namespace": cluster.namespace() },
-        "spec": spec,
-    }))
+    let from =
+        RestoreFrom { cluster: Some(cluster.name_any()), target: target.cloned(), ..RestoreFrom::default() };
+    successor::manifest(cluster, database, name, |spec| spec.restore_from = Some(Box::new(from)))
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -199,13 +127,6 @@ mod tests {
         assert_eq!(restored["spec"]["globalTopoServer"]["rootPath"], "/multigres/global");
         let cell = &restored["spec"]["cells"]["templates"][0]["spec"]["topoServer"]["external"];
         assert_eq!(cell["rootPath"], "/multigres/us-east-1-again");
-
-        let directory = tempfile::tempdir().unwrap();
-        let file = directory.path().join("again.yaml");
-        write_new(&file, restored.clone()).unwrap();
-        write_new(&file, restored).unwrap();
-        let error = write_new(&file, json!({ "kind": "other" })).unwrap_err().to_string();
-        assert!(error.contains("again.yaml exists already"), "{error}");
 
         assert_eq!(Moment::default().target(), None);
         assert!(manifest(&cluster, "users_db", "example-multigres-cluster", None).is_err());

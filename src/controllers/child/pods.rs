@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 
 use super::{Child, Report};
 use crate::api_error;
-use crate::build::{Manifest, restore};
+use crate::build::{Manifest, job};
 use crate::cluster_domain;
 use crate::controllers::context::Context;
 use crate::controllers::runtime::intervals::POLL_INTERVAL;
@@ -80,11 +80,11 @@ fn waiting_workload(cx: &Context, manifest: &Manifest) -> Option<Waiting> {
     })
 }
 
-/// The running Job of a child's restore. A drill does not count, because the child is ready without it.
+/// The running Job of a child's restore or import. A drill does not count, because the child is ready without it.
 fn waiting_restore(cx: &Context, uid: &str) -> Option<Waiting> {
     let runs = |seen: &Observed| seen.job.as_ref().is_some_and(|job| job.ended.is_none());
     let mut objects = cx.objects.controlled_by(uid).into_iter();
-    let (key, seen) = objects.find(|(_, seen)| runs(seen) && seen.labels.contains_key(restore::REQUEST))?;
+    let (key, seen) = objects.find(|(_, seen)| runs(seen) && seen.labels.contains_key(job::REQUEST))?;
     Some(Waiting { labels: [(JOB_NAME.to_owned(), key.name.to_string())].into(), key, seen })
 }
 

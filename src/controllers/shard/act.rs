@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::Resource;
 use kube::api::{Api, ApiResource, DeleteParams, Preconditions};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{MultiShard, Truth};
+use multigres_crds::v1alpha1::{ImportStatus, MultiShard, Truth};
 use multigres_planner::Reason;
 use multigres_planner::shard::{Action, Activity, Cause, Decision, Departure, Outcome, ShardState};
 use tokio::time::sleep;
@@ -17,7 +17,7 @@ use super::observe::Seen;
 use super::restore::{RestoreReport, while_paused};
 use super::superuser::{self, Review};
 use super::task::{Running, Task};
-use super::{failover, objects, returns, status};
+use super::{extensions, failover, import, objects, returns, status};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
@@ -35,7 +35,10 @@ const HURRIED_CHECKPOINT: Duration = Duration::from_secs(8);
 /// The results of a pass, for the status.
 pub struct Done {
     pub restore: RestoreReport,
+    pub import: Option<ImportStatus>,
     pub logins: LoginReport,
+    /// The problem with an extension.
+    pub extensions: Option<Trouble>,
     /// True if the shard ever had data.
     pub initialized: Truth,
     /// The backups, once it has data.
@@ -57,8 +60,8 @@ pub async fn act(
     if let Some(action) = decision.action.as_ref().filter(|action| !action.is_planned()) {
         has_acted = attempt(shard, cx, pass, seen, action).await;
     }
-    let restore = if shard.spec.paused {
-        while_paused(shard)
+    let (restore, import) = if shard.spec.paused {
+        (while_paused(shard), import::recorded(shard).cloned())
     } else {
         objects::apply(shard, cx, pass, seen, decision).await
     };
@@ -76,7 +79,11 @@ pub async fn act(
     pass.result
         .troubles
         .extend(lost_topology::register_poolers(shard, cx, &decision.unregistered).await.err());
-    let logins = logins::apply(shard, cx, &state.roles).await;
+    let (extensions, logins) = if import::is_unfinished(import.as_ref()) {
+        Default::default()
+    } else {
+        (extensions::apply(shard, cx, state).await, logins::apply(shard, cx, &state.roles).await)
+    };
     let initialized = if restore.trouble.is_some() {
         Truth::False
     } else {
@@ -86,7 +93,7 @@ pub async fn act(
         Truth::True => Some(backups::keep_up(shard, cx, state, decision.backup_wait.clone(), activity).await),
         Truth::False | Truth::Unknown => None,
     };
-    Done { restore, logins, initialized, backups }
+    Done { restore, import, logins, extensions, initialized, backups }
 }
 
 /// Takes an action, and tells the planner its outcome. Returns true if it was done. The status shows why a step of a

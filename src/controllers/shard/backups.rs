@@ -34,6 +34,7 @@ use crate::topology::{Access, Expiry, Id, Roles, StoredBackup};
 pub use self::archive::check as check_archive;
 pub use self::mark::{foreign_prefix, stranger};
 pub use self::report::BackupReport;
+pub use self::schedules::ensure_full;
 
 /// The state of a shard's backups, for the planner.
 pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) -> Backups {

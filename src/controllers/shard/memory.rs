@@ -10,6 +10,7 @@ use multigres_planner::shard::ShardMemory;
 use tokio_util::task::TaskTracker;
 
 use super::backups::memory::Backups;
+use super::extensions::CheckedExtensions;
 use super::failover::memory::Failovers;
 use super::logins::CheckedLogins;
 use super::notices::Collations;
@@ -44,6 +45,7 @@ pub(super) struct Remembered {
     pub had_data: bool,
     pub password: KnownPassword,
     pub logins: Option<CheckedLogins>,
+    pub extensions: Option<CheckedExtensions>,
     /// A role whose Secret has the hash of a password.
     pub role_with_hash: Option<String>,
     pub lost: Lost,

@@ -2,12 +2,12 @@
 
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
-use multigres_crds::v1alpha1::MultiShard;
+use multigres_crds::v1alpha1::{ImportStatus, MultiShard};
 use multigres_planner::shard::{Decision, Pool, ShardState};
 
 use super::observe::Seen;
 use super::restore::RestoreReport;
-use super::{backup_tls, backups, drill, logins, restore, shard_map, superuser};
+use super::{backup_tls, backups, drill, import, logins, restore, shard_map, superuser};
 use crate::apply::OwnerReference;
 use crate::build::{bucket_mark, disruption_budget, first_copy};
 use crate::controllers::child::objects::apply as apply_all;
@@ -16,17 +16,18 @@ use crate::controllers::child::{Pass, tenant, volumes};
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
 
-/// Applies the Secrets that pods need, the workloads, and the Jobs of restores and drills.
+/// Applies the Secrets that pods need, the workloads, and the Jobs of imports, restores and drills.
 pub async fn apply(
     shard: &MultiShard,
     cx: &Context,
     pass: &mut Pass<'_>,
     seen: &Seen,
     decision: &Decision,
-) -> RestoreReport {
+) -> (RestoreReport, Option<ImportStatus>) {
     let (owner, troubles, wanted) = (OwnerReference::to(shard), &mut pass.result.troubles, &mut pass.wanted);
-    let may_start =
-        superuser::ensure(shard, cx, &seen.password, decision.password_wait.as_ref(), troubles).await;
+    let import = import::plan(shard, cx, &seen.state, wanted).await;
+    let (wait, has_clients) = (decision.password_wait.as_ref(), !import::is_unfinished(import.as_ref()));
+    let may_start = superuser::ensure(shard, cx, &seen.password, wait, has_clients, troubles).await;
     troubles.extend(backup_tls::ensure(shard, cx, &owner).await);
     troubles.extend(logins::ensure_monitor(shard, cx, &owner).await);
     keep_instances(shard, cx, &seen.state, decision, wanted);
@@ -64,7 +65,7 @@ pub async fn apply(
     pass.apply(shard, cx).await;
     // A drill that cannot start must not block anything else.
     drill::note_attempt(shard, cx, &apply_all(shard, cx, &drill).await.troubles).await;
-    restore
+    (restore, import)
 }
 
 /// Keeps the instances that may not be removed yet, with their objects and the disruption budget that protects them.

@@ -13,9 +13,9 @@ use multigres_planner::shard::{Handovers, NewRoot, ShardState};
 
 use self::instances::Instances;
 pub use self::instances::pods;
-use super::backups;
 use super::superuser::{self, Review};
 use super::task::Task;
+use super::{backups, import};
 use crate::build::Manifest;
 use crate::controllers::child::{certificate_in_use, topology, volumes, window};
 use crate::controllers::context::Context;
@@ -39,7 +39,8 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     let task = cx.shards.with(shard, |known| known.task.clone());
     let roles = roles(shard, cx).await;
     let mut handovers = handovers(shard, task == Some(Task::Handover));
-    if window::closed_until(shard, cx).is_some() {
+    let importer = import::importer(shard, cx).filter(|_| !must_renew(shard, cx));
+    if importer.is_some() || window::closed_until(shard, cx).is_some() {
         handovers.failback_after = Duration::MAX;
     }
     let is_changing = handovers.request.is_some()
@@ -69,6 +70,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         password: password.state(),
         growth: volumes::growing(shard, cx),
         handovers,
+        importer,
         rolls_pairs: shard.spec.pods.has(Feature::PairRollouts) || must_renew(shard, cx),
         has_readers: shard.spec.pods.has(Feature::Readers),
         rewinding: if let Some(Task::Repair(pod)) = task { Some(pod) } else { None },

@@ -12,8 +12,9 @@ use multigres_crds::v1alpha1::{self, MultiShard, RestoreFrom, Truth};
 use multigres_planner::Reason;
 
 use super::job_message;
+use crate::build::job::REQUEST;
 use crate::build::repository::Repository;
-use crate::build::restore::{self, REQUEST};
+use crate::build::restore;
 use crate::controllers::child::wanted::{Wanted, missing};
 use crate::controllers::context::Context;
 use crate::events::EventReason;

@@ -15,7 +15,7 @@ use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
 use super::act::Done;
 use super::observe::Seen;
-use super::{backups, notices};
+use super::{backups, import, notices};
 use crate::build::Manifest;
 use crate::controllers::child::{Report, StatusParts, startup_secrets, volumes};
 use crate::controllers::context::Context;
@@ -32,6 +32,7 @@ pub struct Findings {
     backup: Option<BackupStatus>,
     repository: Option<RestoreRepository>,
     copies: BTreeMap<String, CopyProgress>,
+    import: Option<ImportStatus>,
     /// Roles for applications and for the PostgreSQL exporter that can log in.
     logins: Option<Vec<String>>,
     /// Version of the password Secret that pods are to be started with.
@@ -46,7 +47,7 @@ pub async fn report(
     cx: &Context,
     Seen { mut state, rewritten: containers, .. }: Seen,
     decision: Decision,
-    Done { restore, logins, initialized, backups }: Done,
+    Done { restore, import, logins, extensions, initialized, backups }: Done,
 ) -> (Findings, Report) {
     // A pooler without a record was not asked, and may be the primary.
     if !decision.unregistered.is_empty() && state.roles.primary.is_none() {
@@ -74,6 +75,7 @@ pub async fn report(
         failed_check(shard, cx, roles),
         backups::foreign_prefix(shard, cx),
         restore.trouble,
+        extensions,
     ];
     let troubles: Vec<Trouble> = troubles.into_iter().flatten().chain(logins.troubles).collect();
     // No watch reports that the shard gets a primary, or that a standby follows it.
@@ -86,18 +88,22 @@ pub async fn report(
     let is_busy = (decision.rollout_wait.is_some() && !state.is_paused)
         || decision.proven_roles.is_some()
         || state.handovers.is_under_way
+        || import
+            .as_ref()
+            .is_some_and(|import| matches!(import.step, ImportStep::CuttingOver | ImportStep::Stopping))
         || decision.switchover.is_some()
         || (is_changing && troubles.is_empty());
     let repository = backups.as_ref().and_then(|backups| backups.repository.clone());
     let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
     let notices = notices::conditions(shard, cx, &state).await;
     let report = Report {
-        troubles,
+        troubles: troubles.into_iter().chain(import.as_ref().and_then(import::trouble)).collect(),
         requirements: vec![serving, following],
         awaits: awaits(shard, cx, &state, decision.rollout_wait),
         conditions: [rewritten(&containers).filter(|_| !state.is_paused), restore.condition, backed_up]
             .into_iter()
             .flatten()
+            .chain(import.as_ref().map(import::condition))
             .chain(notices)
             .collect(),
         next_poll: polls.then(|| if is_busy { fast_poll(decision.without_primary) } else { POLL_INTERVAL }),
@@ -108,6 +114,7 @@ pub async fn report(
         backup,
         repository,
         copies: copies.unwrap_or_default(),
+        import,
         logins: logins.roles,
         password_version: cx.shards.with(shard, |known| known.password.version.clone()),
         bucket_credentials: startup_secrets::bucket_credentials(shard, cx).await,
@@ -178,6 +185,7 @@ pub fn status(
         backup: findings.backup.or(before.backup),
         repository: findings.repository.or(before.repository),
         copies: findings.copies,
+        import: findings.import,
         roles: findings.logins.unwrap_or(before.roles),
         password_version: findings.password_version.or(before.password_version),
         bucket_credentials: findings.bucket_credentials.or(before.bucket_credentials),

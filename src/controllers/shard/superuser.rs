@@ -31,12 +31,14 @@ pub use self::change::revert_manual_change;
 pub use self::review::{Review, review};
 
 /// Writes the Secrets of a shard according to their review, and adds the problems to `troubles`. `wait` is the reason
-/// why a changed password is not applied. Returns true if volumes and StatefulSets may be applied.
+/// why a changed password is not applied. Without `has_clients`, there is no connection Secret yet. Returns true if volumes and
+/// StatefulSets may be applied.
 pub async fn ensure(
     shard: &MultiShard,
     cx: &Context,
     review: &Review,
     wait: Option<&Wait>,
+    has_clients: bool,
     troubles: &mut Vec<Trouble>,
 ) -> bool {
     let (owner, before) = (OwnerReference::to(shard), troubles.len());
@@ -62,13 +64,13 @@ pub async fn ensure(
         cx.shards.with(shard, |known| known.password.forget());
     }
     troubles.extend(trouble);
-    if told.is_some() || !shard.spec.password.generated {
+    if has_clients && (told.is_some() || !shard.spec.password.generated) {
         troubles.extend(connection(shard, cx, told.as_deref()).await);
     }
     if let Some(secret) = review.secret.as_ref().filter(|_| shard.spec.password.generated) {
         troubles.extend(update_owner(shard, cx, &owner, secret).await);
     }
-    if review.digest.is_some() && troubles.len() == before {
+    if has_clients && review.digest.is_some() && troubles.len() == before {
         cx.shards.with(shard, |known| known.password.digest = review.digest);
     }
     // Without a password, a shard continues but does not start. Its new volumes would look like data whose password is

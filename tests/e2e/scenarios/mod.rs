@@ -16,6 +16,7 @@ mod failures;
 mod forced;
 mod handover;
 mod hang;
+mod imports;
 mod internal_tls;
 mod interruptions;
 mod logins;
@@ -219,6 +220,12 @@ pub const SCENARIOS: &[Scenario] = &[
     ),
     long!(proposal::postgresql_15_of_an_official_image_runs, "The official image of PostgreSQL 15"),
     long!(proposal::postgresql_17_of_an_official_image_runs, "The official image of PostgreSQL 17"),
+    long!(imports::a_dump_is_imported, "A dump of a plain PostgreSQL is imported"),
+    long!(
+        imports::a_plain_postgresql_moves_under_pgbench,
+        "A plain PostgreSQL is followed until the cutover"
+    ),
+    long!(imports::postgresql_15_is_upgraded_to_17, "A database is upgraded from PostgreSQL 15 to 17"),
     long!(parameters::parameters_reach_every_instance, "Parameters of PostgreSQL change"),
     long!(sizing::automatic_sizing_is_measured, "pgbench with and without automatic sizing"),
     long!(soak bringup::clusters_come_up_without_help, "Clusters are created one after another"),

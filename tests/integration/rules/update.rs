@@ -299,6 +299,26 @@ pub const CASES: &[Stored] = &[
                     "\"short\" has data, which a restore never replaces; add a database with another name",
                 )],
             ),
+            ("I03", |c| imports::set(c, "extensions", json!([{"name": "hstore"}])), &[]),
+            (
+                "I03",
+                |c| imports::set(c, "importFrom", json!({"secretRef": {"name": "old"}})),
+                &[(
+                    "Forbidden",
+                    "spec.databases.templates[0].spec.importFrom",
+                    "which an import never replaces",
+                )],
+            ),
+            ("U22", |c| imports::set(c, "extensions", json!([{"name": "hstore"}])), &[]),
+            (
+                "U22",
+                |c| imports::set(c, "initdb", json!({"locale": "C"})),
+                &[(
+                    "Forbidden",
+                    "spec.databases.templates[0].spec.initdb",
+                    "cannot be changed once there is data",
+                )],
+            ),
             ("U13", |c| pool(c, 0)["replicas"] = json!(4), &[]),
             (
                 "U13",

@@ -124,6 +124,18 @@ pub const CREATED: &[Warned] = &[
         |c| c["spec"]["backup"] = json!({"retention": {"full": 14}}),
     ),
     (
+        "I04",
+        |c| imports::set(c, "importFrom", json!({"secretRef": {"name": "old"}})),
+        "\"short\": a dump misses later writes",
+        nothing,
+    ),
+    (
+        "W42",
+        |c| imports::set(c, "initdb", json!({"locale": "de_DE.UTF-8"})),
+        "official images lack locale \"de_DE.UTF-8\"",
+        |c| imports::set(c, "initdb", json!({"icuLocale": "de-DE"})),
+    ),
+    (
         "W21",
         |c| {
             let source = json!({"repository": {"claim": {"name": "former"}}, "cluster": "former"});

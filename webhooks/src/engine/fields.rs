@@ -8,10 +8,10 @@ mod tests;
 
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use multigres_crds::v1alpha1::{
-    Backup, Container, DatabaseImages, DatabaseRole, GatewayService, GatewayTls, LocalObjectReference,
-    NetworkPolicySettings, Observability, Placement, PodObservability, ResolvedContainer,
-    ResourceRequirements, RestoreFrom, S3Backup, SecretKeyReference, StringMap, TopologyTls, Unit,
-    VolumeClaimTemplate,
+    Backup, Container, DatabaseImages, DatabaseRole, GatewayService, GatewayTls, ImportFrom,
+    LocalObjectReference, NetworkPolicySettings, Observability, Placement, PodObservability,
+    ResolvedContainer, ResourceRequirements, RestoreFrom, S3Backup, SecretKeyReference, StringMap,
+    TopologyTls, Unit, VolumeClaimTemplate,
 };
 
 use crate::document::path::{Path, PathSet};
@@ -255,6 +255,7 @@ fn databases<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
         }
         backups(&path, spec.backup.as_ref(), visit);
         restore(&path, spec.restore_from.as_deref(), visit);
+        import(&path, spec.import_from.as_deref(), visit);
         if let Some(password) = &spec.password_secret_ref {
             secret_key(&path.field("passwordSecretRef"), password, visit);
         }
@@ -330,6 +331,12 @@ pub(super) fn restore<'a>(path: &Path<'_>, from: Option<&'a RestoreFrom>, visit:
     bucket(&path, repository.s3.as_ref(), visit);
     if let Some(claim) = &repository.claim {
         visit(&path.field("claim.name"), Field::Name(&claim.name));
+    }
+}
+
+pub(super) fn import<'a>(path: &Path<'_>, from: Option<&'a ImportFrom>, visit: Visit<'_, 'a>) {
+    if let Some(secret) = from.and_then(|from| from.secret_ref.as_ref()) {
+        visit(&path.field("importFrom.secretRef.name"), Field::Name(&secret.name));
     }
 }
 

@@ -70,7 +70,7 @@ fn compare(path: FieldPath, was: PostgresImage<'_>, is: PostgresImage<'_>, repor
     match (was.major(), is.major()) {
         (Some(old), Some(new)) if old != new => {
             let message = format!(
-                "{} is PostgreSQL {new}, which cannot read the data of {old}; keep an image of {old}, or create a new database and move the data there",
+                "{} is PostgreSQL {new}, which cannot read the data of {old}; keep an image of {old}, and move the data to a new cluster with kubectl multigres upgrade",
                 quote(is.name)
             );
             report.error(path, Reason::Forbidden, is.name, message);

@@ -437,6 +437,36 @@ spec:
                 - AT_LEAST_2
                 - MULTI_CELL_AT_LEAST_2
                 type: string
+              extensions:
+                description: Extensions that the operator creates and updates. One that is removed from the list is not dropped.
+                items:
+                  description: An extension of PostgreSQL in a database.
+                  properties:
+                    name:
+                      description: Name of the extension. The PostgreSQL image must have it.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    schema:
+                      description: "The schema in which it is created. Default: `public`, unless the extension needs another one."
+                      maxLength: 63
+                      minLength: 1
+                      nullable: true
+                      type: string
+                    version:
+                      description: "The version to create, or to update to. Default: that of the image, also after the image has changed."
+                      maxLength: 63
+                      minLength: 1
+                      nullable: true
+                      type: string
+                  required:
+                  - name
+                  type: object
+                maxItems: 50
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               forceRolloutAt:
                 description: |-
                   For one hour from this time, allows a rollout although no primary is known. It begins after five minutes
@@ -489,6 +519,81 @@ spec:
                 required:
                 - address
                 - rootPath
+                type: object
+              importFrom:
+                description: The running PostgreSQL from which the new database is filled. Its connection Secrets appear afterwards.
+                nullable: true
+                properties:
+                  cluster:
+                    description: "The cluster of the source, in this namespace. Default without `secretRef`: this cluster."
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    type: string
+                  convert:
+                    description: "Accepts a source with another encoding or locale than this database. Text may then sort differently. Default: false."
+                    nullable: true
+                    type: boolean
+                  cutover:
+                    description: |-
+                      Ends a `Logical` import as soon as the copy has caught up: the source becomes read-only, and this database gets
+                      its connection Secrets. Default: false.
+                    nullable: true
+                    type: boolean
+                  database:
+                    description: "Name of the source. Default: that in the Secret, or that of this database."
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    type: string
+                  method:
+                    description: "`Dump` copies the source once, and only reads it. `Logical` follows the source until `cutover`. Default: `Dump`."
+                    enum:
+                    - Dump
+                    - Logical
+                    nullable: true
+                    type: string
+                  secretRef:
+                    description: A Secret with the keys `host`, `username`, `password` and `dbname`, and optionally `port`, `sslmode` and `ca.crt`.
+                    nullable: true
+                    properties:
+                      name:
+                        description: Name of the object.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    required:
+                    - name
+                    type: object
+                type: object
+              initdb:
+                description: Encoding and locale. Cannot be changed once there is data. A restored database has those of its backup.
+                nullable: true
+                properties:
+                  collation:
+                    description: "The locale by which text is sorted (`LC_COLLATE`). Default: `locale`."
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    type: string
+                  encoding:
+                    description: "The encoding, for example `LATIN1`. Default: `UTF8`."
+                    maxLength: 32
+                    minLength: 1
+                    nullable: true
+                    type: string
+                  icuLocale:
+                    description: Sorts and classifies text with ICU, for example by `de-DE`. This needs no locale in the image.
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    type: string
+                  locale:
+                    description: "A locale of the PostgreSQL image, for example `C`. Default: that of the image, usually `en_US.utf8`."
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    type: string
                 type: object
               parameters:
                 additionalProperties:
@@ -1926,6 +2031,58 @@ spec:
                 format: int32
                 minimum: 0.0
                 type: integer
+              import:
+                description: Progress of `importFrom`.
+                nullable: true
+                properties:
+                  bytes:
+                    description: Size of the copy, in bytes.
+                    format: int64
+                    nullable: true
+                    type: integer
+                  copiedTables:
+                    description: Number of tables that are copied. A dump counts them only at its end.
+                    format: int64
+                    nullable: true
+                    type: integer
+                  lagBytes:
+                    description: WAL of the source that the copy has yet to apply, in bytes.
+                    format: int64
+                    nullable: true
+                    type: integer
+                  message:
+                    description: What happens, or what a person must do.
+                    type: string
+                  slot:
+                    description: The replication slot and the publication in the source, while they may exist.
+                    nullable: true
+                    type: string
+                  step:
+                    description: The current step. `Done`, `Abandoned` and `Ignored` are final.
+                    enum:
+                    - Waiting
+                    - Checking
+                    - Copying
+                    - BackingUp
+                    - Following
+                    - CuttingOver
+                    - Stopping
+                    - Failed
+                    - Done
+                    - Abandoned
+                    - Ignored
+                    type: string
+                  tables:
+                    description: Number of tables in the source.
+                    format: int64
+                    nullable: true
+                    type: integer
+                  totalBytes:
+                    description: Size of the source when the copy began, in bytes.
+                    format: int64
+                    nullable: true
+                    type: integer
+                type: object
               initialized:
                 description: |-
                   `True` permanently once the shard has been initialized with data, and `False` only if it is certain that it

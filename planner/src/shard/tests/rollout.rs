@@ -38,6 +38,15 @@ fn detached_instances_are_replaced_first_and_the_primary_last() {
 }
 
 #[test]
+fn the_primary_of_an_imported_shard_stays() {
+    let imported = || ShardState { importer: Some("copy".to_owned()), ..outdated() };
+    assert_eq!(outcome(imported(), |_| {}), "evict a-0");
+    let two_done =
+        |shard: &mut ShardState| (shard.named("a-0").outdated, shard.named("b-0").outdated) = (None, None);
+    assert_eq!(outcome(imported(), two_done), "AwaitingImport");
+}
+
+#[test]
 fn pods_that_do_not_serve_are_replaced_first() {
     for serving_writes in [Truth::True, Truth::Unknown] {
         let change = |shard: &mut ShardState| {

@@ -8,7 +8,7 @@ use multigres_webhooks::rules::text::count;
 
 use super::tree::{Database, Part, PodState, Role, ShardState, Tree, second};
 use crate::cli::ctl::pods::rollout_progress;
-use crate::status::progress::bar;
+use crate::status::progress::{bar, import_bar};
 
 const GOOD: Style = AnsiColor::Green.on_default();
 const BAD: Style = AnsiColor::Red.on_default();
@@ -154,7 +154,11 @@ fn shard(shard: &ShardState) -> Vec<Row> {
         .copies
         .iter()
         .map(|(pod, progress)| Row::new(2, format!("copy to {pod}"), Truth::Unknown, bar(progress)));
-    let pods = instances.chain(copies).chain(gateways).chain(orchestrators);
+    let import = shard
+        .import
+        .iter()
+        .map(|import| Row::new(2, "import".to_owned(), Truth::Unknown, import_bar(import)));
+    let pods = instances.chain(copies).chain(import).chain(gateways).chain(orchestrators);
     std::iter::once(Row::new(1, title, shard.serving_writes, state)).chain(pods).collect()
 }
 

@@ -85,6 +85,9 @@ pub struct ShardState {
     /// The pods that copy a backup.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub copies: BTreeMap<String, CopyProgress>,
+    /// Progress of an unfinished import.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub import: Option<ImportStatus>,
     /// The gateways and orchestrators that serve only this shard.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub gateways: Vec<PodState>,
@@ -207,6 +210,11 @@ fn shard(objects: &Objects, shard: &MultiShard) -> ShardState {
         address: shard.spec.address(),
         instances: found,
         copies: shard.status.as_ref().map(|status| status.copies.clone()).unwrap_or_default(),
+        import: shard
+            .status
+            .as_ref()
+            .and_then(|status| status.import.clone())
+            .filter(|import| !import.step.is_final()),
         gateways: pods_of(objects, Component::UnitGateway, &place),
         orchestrators: pods_of(objects, Component::UnitOrch, &place),
     }

@@ -64,14 +64,36 @@ pub async fn follow(shard: &MultiShard, cx: &Context, expected: Option<Timestamp
 /// Returns true if it exists.
 pub async fn request_for_gap(shard: &MultiShard, cx: &Context, type_: BackupType, is_new: bool) -> bool {
     let name = format!("{}-gap-{}", shard.name_any(), cx.clock.now().0.strftime("%Y%m%d%H%M%S"));
-    let mut record = new_record(shard, name, "gap", type_);
+    let mut record = record_of_shard(shard, name, "gap", type_);
     record.spec.new_repository = is_new.then_some(true);
-    record.labels_mut().extend(place(shard).map(|(label, value)| (label.to_owned(), value.clone())));
     prune(cx, &records(shard, cx)).await;
     let created = create(cx, &record).await;
     created
         .inspect_err(|error| tracing::warn!("no backup is made after a gap: {}", api_error::message(error)))
         .is_ok()
+}
+
+/// True once a full backup of the shard for this occasion is complete. Requests one, at most once a minute, unless one is open.
+pub async fn ensure_full(shard: &MultiShard, cx: &Context, occasion: &str) -> bool {
+    let (prefix, records) = (format!("{}-{occasion}-", shard.name_any()), records(shard, cx));
+    let attempts = || records.iter().filter(|record| record.name_any().starts_with(&prefix));
+    if attempts().any(|record| record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete)) {
+        return true;
+    }
+    if attempts().all(|record| has_ended(record)) {
+        prune(cx, &records).await;
+        let name = format!("{prefix}{}", cx.clock.now().0.strftime("%d%H%M"));
+        if let Err(error) = create(cx, &record_of_shard(shard, name, "import", BackupType::Full)).await {
+            tracing::warn!("no backup is made after an import: {}", api_error::message(&error));
+        }
+    }
+    false
+}
+
+fn record_of_shard(shard: &MultiShard, name: String, schedule: &str, type_: BackupType) -> MultigresBackup {
+    let mut record = new_record(shard, name, schedule, type_);
+    record.labels_mut().extend(place(shard).map(|(label, value)| (label.to_owned(), value.clone())));
+    record
 }
 
 /// Lets a MultigresBackup fail for the shards that have not begun it, so that they report this and no requests pile up.

@@ -7,7 +7,8 @@ use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, ShardPool, TopologyRe
 use super::{ChildFields, ChildObject, ChildSpec, GLOBAL_TOPOLOGY};
 use crate::document::path::Path;
 use crate::engine::fields::{
-    Field, Visit, VisitPods, backups, claim, gateway_tls, resolved_container, restore, roles, secret_key,
+    Field, Visit, VisitPods, backups, claim, gateway_tls, import, resolved_container, restore, roles,
+    secret_key,
 };
 use crate::engine::pods::{pods, shard_containers};
 use crate::report::quote;
@@ -59,6 +60,7 @@ impl ChildFields for MultiShardSpec {
         visit(&path.field("tableGroup"), Field::TableGroupName(&self.table_group));
         backups(&path, Some(&self.backup), visit);
         restore(&path, self.restore_from.as_deref(), visit);
+        import(&path, self.import_from.as_deref(), visit);
         secret_key(&path.field("password.secretKeyRef"), &self.password.secret_key_ref, visit);
         if let Some(record) = &self.database_record {
             roles(&path.field("databaseRecord.roles"), &record.roles, visit);

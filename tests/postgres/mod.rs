@@ -70,6 +70,16 @@ impl Server {
         Ok((running, client))
     }
 
+    /// The directory of its socket.
+    pub fn host(&self) -> &str {
+        self.directory.path().to_str().unwrap()
+    }
+
+    /// The directory of its programs.
+    pub fn programs(&self) -> &Path {
+        &self.programs
+    }
+
     pub fn log(&self) -> String {
         String::from_utf8_lossy(&fs::read(self.file("log.txt")).unwrap()).into_owned()
     }
@@ -78,7 +88,7 @@ impl Server {
         fs::read_to_string(self.file("postmaster.pid")).is_ok_and(|lines| lines.contains("\nready"))
     }
 
-    fn file(&self, name: impl AsRef<Path>) -> PathBuf {
+    pub fn file(&self, name: impl AsRef<Path>) -> PathBuf {
         self.directory.path().join("data").join(name)
     }
 

@@ -1,0 +1,139 @@
+//! Builds the Job of an import.
+//!
+//! The Job is a client of both ends, with the programs of the new database's image. So the operator itself connects to no
+//! source, and reads none of its Secrets.
+
+use k8s_openapi::api::core::v1::{Container, EnvVar};
+use multigres_crds::v1alpha1::{ImportFrom, MultiShard, MultiShardSpec, StringMap};
+use multigres_planner::import::Task;
+use multigres_planner::logins::{ACCESS, settings_of_superuser};
+
+use super::container::{env, literal};
+use super::job::{REQUEST, RETRIES, Work};
+use super::pooler::{DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, digest};
+use super::{Environment, Manifest, direct, network_policy, volume};
+
+const SCRIPT: &str = concat!(
+    include_str!("steps.sh"),
+    include_str!("import/sessions.sh"),
+    include_str!("import/copy.sh"),
+    include_str!("import/follow.sh"),
+    include_str!("import/fence.sh"),
+    include_str!("import/cutover.sh"),
+    include_str!("import/main.sh")
+);
+const CHECK: &str = include_str!("import/check.sql");
+/// Runs the script, and ends at once on SIGTERM. A shell would first wait for its current command.
+const INTERRUPTIBLE: &str = r#"trap 'exit 143' TERM; sh -c "$0" import "$1" & wait $!"#;
+
+/// Name and path of the volume with the Secret of the source.
+const SOURCE: &str = "source";
+const SOURCE_PATH: &str = "/var/run/secrets/source";
+
+/// One task of an import.
+pub struct Import<'a> {
+    /// The shard of the new database.
+    pub shard: &'a MultiShard,
+    /// The request.
+    pub from: &'a ImportFrom,
+    /// The shard of the source, if the request names an existing one.
+    pub source: Option<&'a MultiShard>,
+    /// The work of the Job.
+    pub task: Task,
+}
+
+impl Import<'_> {
+    /// Value of the label [`REQUEST`]. It leaves out the script, so that an upgrade of the operator interrupts no copy.
+    pub fn request(&self) -> String {
+        let image = self.shard.spec.pools.first().map(|pool| &pool.postgres.image);
+        // This is plain data, so serialization cannot fail.
+        digest(&serde_json::to_string(&(<&str>::from(self.task), self.settings(), image)).unwrap_or_default())
+    }
+
+    /// The claim for a dump, if there is one.
+    pub fn claim(&self) -> Option<Manifest> {
+        let work = Work::of(self.shard, self.shard.spec.names().import(), RETRIES)?;
+        (self.task == Task::Copy && !self.from.is_logical()).then(|| work.claim())
+    }
+
+    /// The Job. None if the shard has no pool.
+    pub fn job(&self) -> Option<Manifest> {
+        let spec = &self.shard.spec;
+        let mut work = Work::of(self.shard, spec.names().import(), RETRIES)?;
+        work.labels = work.labels.with(REQUEST, &self.request());
+        let secret = match (&self.from.secret_ref, self.source) {
+            (Some(secret), _) => volume::secret(SOURCE, &secret.name),
+            (None, Some(source)) => {
+                volume::secret_key(SOURCE, &source.spec.password.secret_key_ref, "password")
+            }
+            (None, None) => volume::empty(SOURCE),
+        };
+        let volumes = vec![
+            self.claim().map_or_else(|| volume::empty(DATA), |claim| volume::claimed(DATA, claim.name)),
+            // An import must be able to end without its source.
+            volume::optional(secret),
+            volume::secret_key(PASSWORD, &spec.password.secret_key_ref, "password"),
+        ];
+        let mounts = vec![
+            volume::mount_read_only(SOURCE, SOURCE_PATH),
+            volume::mount_read_only(PASSWORD, PASSWORD_PATH),
+        ];
+        let variables = self.variables().into_iter().map(|(name, value)| env(name, &literal(&value)));
+        let container = Container {
+            args: Some(vec![literal(SCRIPT), <&str>::from(self.task).to_owned()]),
+            env: Some(variables.collect::<Vec<EnvVar>>()),
+            ..work.container("import", &["sh", "-c", INTERRUPTIBLE], mounts)
+        };
+        Some(work.job(Vec::new(), container, volumes, None))
+    }
+
+    /// Lets the Job and the instances connect to a source whose cluster has NetworkPolicies.
+    pub fn policy(&self, environment: &Environment) -> Option<Manifest> {
+        let work = Work::of(self.shard, self.shard.spec.names().import(), RETRIES)?;
+        network_policy::import_policy(work.metadata(), &self.source?.spec, &self.shard.spec, environment)
+    }
+
+    /// All variables of the script.
+    fn variables(&self) -> Vec<(&'static str, String)> {
+        let fixed = [
+            ("POSTGRES_PASSWORD_FILE", PASSWORD_FILE.to_owned()),
+            ("CHECK", CHECK.to_owned()),
+            ("ACCESS", ACCESS.to_owned()),
+            // The operator adds the shard's parameters later.
+            ("SETTINGS_OF_SUPERUSER", settings_of_superuser(&StringMap::new())),
+        ];
+        self.settings().into_iter().chain(fixed).collect()
+    }
+
+    /// The variables that depend on the specs.
+    fn settings(&self) -> Vec<(&'static str, String)> {
+        let (spec, from) = (&self.shard.spec, self.from);
+        let roles = spec.database_record.iter().flat_map(|record| &record.roles);
+        let database = self.source.map(|source| &source.spec.database).or(from.database.as_ref());
+        let mut settings = vec![
+            ("REQUEST", serde_json::to_string(&from.request()).unwrap_or_default()),
+            ("METHOD", if from.is_logical() { "Logical" } else { "Dump" }.to_owned()),
+            ("CONVERTS", from.convert.unwrap_or(false).to_string()),
+            ("DATABASE", spec.database.clone()),
+            ("TARGET_HOSTS", direct::voters(self.shard).join(",")),
+            ("ROLES", roles.map(|role| role.name.as_str()).collect::<Vec<_>>().join(",")),
+            ("VOLUME_BYTES", smallest_volume(spec).to_string()),
+            ("SOURCE_DATABASE", database.cloned().unwrap_or_default()),
+        ];
+        if let Some(source) = self.source {
+            settings.extend([
+                ("SOURCE_HOSTS", direct::voters(source).join(",")),
+                ("SOURCE_USER", "postgres".to_owned()),
+            ]);
+        }
+        settings
+    }
+}
+
+/// Size of the smallest data volume in bytes.
+fn smallest_volume(shard: &MultiShardSpec) -> i128 {
+    let pools = shard.pools.iter().filter(|pool| pool.replicas > 0);
+    let sizes =
+        pools.filter_map(|pool| pool.data_volume_claim_template.resources.requests.storage.as_ref()?.value());
+    sizes.min().map_or(i64::MAX.into(), |size| size.in_thousandths() / 1000)
+}

@@ -1,0 +1,144 @@
+//! What the Jobs of restores, drills and imports have in common.
+
+use k8s_openapi::api::batch::v1::{
+    Job, JobSpec, PodFailurePolicy, PodFailurePolicyOnExitCodesRequirement,
+    PodFailurePolicyOnPodConditionsPattern, PodFailurePolicyRule,
+};
+use k8s_openapi::api::core::v1::{Container, PodAffinity, Volume, VolumeMount, WeightedPodAffinityTerm};
+use kube::ResourceExt;
+use kube::api::ObjectMeta;
+use multigres_crds::labels::{Component, Labels};
+use multigres_crds::v1alpha1::{MultiShard, ShardPool, StringMap};
+
+use super::container::container;
+use super::object::metadata;
+use super::pod::{Pod, beside};
+use super::pooler::{DATA, POOLER_DIR};
+use super::{Manifest, own_image, user_name, volume};
+
+/// Label with a digest of the request that a restore or an import works on.
+pub const REQUEST: &str = "multigres.com/restore";
+/// Number of further attempts of a restore or an import, which take about ten minutes.
+pub(super) const RETRIES: i32 = 6;
+
+/// Exit code of the script if another attempt would fail in the same way.
+const REFUSED: i32 = 75;
+/// Time for which a finished Job is kept because of its log.
+const KEPT_SECONDS: i32 = 7 * 24 * 60 * 60;
+/// Prefix of annotations that end with the name of a container. API servers refuse pods without this container.
+const APP_ARMOR: &str = "container.apparmor.security.beta.kubernetes.io/";
+
+/// A Job that processes the data of a shard like an instance of its first pool: with the same image, on the same
+/// nodes, and on the same kind of volume.
+pub(super) struct Work<'a> {
+    pub shard: &'a MultiShard,
+    pub pool: &'a ShardPool,
+    pub name: String,
+    pub labels: Labels,
+    retries: i32,
+}
+
+impl<'a> Work<'a> {
+    /// None if the shard has no pool.
+    pub fn of(shard: &'a MultiShard, name: String, retries: i32) -> Option<Self> {
+        let labels = Labels::of_shard(&shard.spec.names()).of(Component::Restore);
+        Some(Self { shard, pool: shard.spec.pools.first()?, name, labels, retries })
+    }
+
+    /// A container with the image of PostgreSQL. It also mounts the volume [`DATA`].
+    pub fn container(&self, name: &str, command: &[&str], mounts: Vec<VolumeMount>) -> Container {
+        let container = Container {
+            command: Some(command.iter().map(|&word| word.to_owned()).collect()),
+            volume_mounts: Some([vec![volume::mount(DATA, POOLER_DIR)], mounts].concat()),
+            ..container(name, &self.pool.postgres.image, &self.pool.postgres.resources)
+        };
+        own_image::with_programs(self.pool, container)
+    }
+
+    pub fn metadata(&self) -> ObjectMeta {
+        metadata(self.name.clone(), &self.shard.namespace().unwrap_or_default(), self.labels.object())
+    }
+
+    /// A claim like that of an instance.
+    pub fn claim(&self) -> Manifest {
+        Manifest::new(&volume::claim(self.metadata(), &self.pool.data_volume_claim_template))
+    }
+
+    /// The Job. It prefers the node of the pods with the labels `near`.
+    pub fn job(
+        &self,
+        first: Vec<Container>,
+        last: Container,
+        mut volumes: Vec<Volume>,
+        near: Option<&StringMap>,
+    ) -> Manifest {
+        volumes.extend(own_image::volume(self.pool));
+        let mut annotations = self.pool.pod_annotations.clone();
+        annotations.retain(|key, _| !key.starts_with(APP_ARMOR));
+        let pod = Pod {
+            settings: &self.shard.spec.pods,
+            placement: self.pool.placement.as_deref(),
+            custom_labels: &self.pool.pod_labels,
+            custom_annotations: &annotations,
+            service_account: self.pool.service_account_name.as_ref(),
+            sidecars: own_image::init_containers(self.pool).into_iter().chain(first).collect(),
+            containers: vec![last],
+            volumes,
+            labels: &self.labels,
+            spread: self.labels.selector(),
+        };
+        let mut template = pod.template();
+        user_name::add(&mut template, self.pool, &self.shard.spec.pods);
+        if let Some(spec) = &mut template.spec {
+            // Keep a failed pod with its log, and continue in a new one.
+            spec.restart_policy = Some("Never".to_owned());
+            if let Some(labels) = near {
+                prefer(spec.affinity.get_or_insert_default().pod_affinity.get_or_insert_default(), labels);
+            }
+        }
+        let spec = JobSpec {
+            template,
+            backoff_limit: Some(self.retries),
+            ttl_seconds_after_finished: Some(KEPT_SECONDS),
+            pod_failure_policy: Some(failure_policy()),
+            ..JobSpec::default()
+        };
+        Manifest::new(&Job { metadata: self.metadata(), spec: Some(spec), status: None })
+    }
+}
+
+/// Adds a preference for the node of the pods with these labels.
+fn prefer(affinity: &mut PodAffinity, labels: &StringMap) {
+    affinity
+        .preferred_during_scheduling_ignored_during_execution
+        .get_or_insert_default()
+        .push(WeightedPodAffinityTerm { pod_affinity_term: beside(labels.clone()), weight: 100 });
+}
+
+/// Rules for failed pods. A pod that was removed from its node does not count as a failure. If the script refuses,
+/// the Job fails without another attempt.
+fn failure_policy() -> PodFailurePolicy {
+    let taken_off = PodFailurePolicyOnPodConditionsPattern {
+        type_: "DisruptionTarget".to_owned(),
+        status: "True".to_owned(),
+    };
+    let refused = PodFailurePolicyOnExitCodesRequirement {
+        container_name: None,
+        operator: "In".to_owned(),
+        values: vec![REFUSED],
+    };
+    PodFailurePolicy {
+        rules: vec![
+            PodFailurePolicyRule {
+                action: "Ignore".to_owned(),
+                on_pod_conditions: Some(vec![taken_off]),
+                ..PodFailurePolicyRule::default()
+            },
+            PodFailurePolicyRule {
+                action: "FailJob".to_owned(),
+                on_exit_codes: Some(refused),
+                ..PodFailurePolicyRule::default()
+            },
+        ],
+    }
+}

@@ -1,0 +1,142 @@
+//! A new cluster that gets the data of a database: its manifest, its plan and its creation.
+
+use std::fs::{self, File};
+use std::io::{ErrorKind, Write};
+use std::path::Path;
+
+use anyhow::{Context, bail, ensure};
+use kube::{Resource, ResourceExt};
+use multigres_crds::v1alpha1::{DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster};
+use multigres_crds::{defaults, resolve};
+use multigres_webhooks::report::quote;
+use serde_json::{Value, json};
+
+use super::session::Session;
+use super::{plan, print_line};
+use crate::cli::UNUSABLE;
+use crate::yaml;
+
+/// A cluster that does not exist yet.
+pub struct Proposal<'a> {
+    pub manifest: Value,
+    /// File for the manifest. Default: the name of the cluster with `.yaml`.
+    pub file: Option<&'a Path>,
+    /// What its creation does, for the advice.
+    pub purpose: &'a str,
+}
+
+/// What has become of a proposal.
+pub enum Outcome {
+    Refused,
+    Shown,
+    Created,
+}
+
+impl Proposal<'_> {
+    /// Writes the manifest, shows its plan, and creates the cluster if the user wants that.
+    pub async fn carry_out(self, session: &Session, is_wanted: bool) -> anyhow::Result<Outcome> {
+        let default = format!("{}.yaml", self.manifest["metadata"]["name"].as_str().unwrap_or_default());
+        let file = self.file.unwrap_or(Path::new(&default)).to_owned();
+        write_new(&file, self.manifest)?;
+        print_line(&format!("{} has the manifest", file.display()))?;
+        if plan::show(session, std::slice::from_ref(&file)).await? == UNUSABLE {
+            return Ok(Outcome::Refused);
+        }
+        if !is_wanted {
+            let create = format!("kubectl create --save-config -f {}{}", file.display(), session.options());
+            print_line(&format!("to {}, run: {create}", self.purpose))?;
+            return Ok(Outcome::Shown);
+        }
+        let created = session.kubectl().args(["create", "--save-config", "-f"]).arg(&file).status();
+        if !created.context("kubectl, which creates the cluster, cannot be started")?.success() {
+            bail!("the cluster was not created; its manifest is in {}", file.display());
+        }
+        Ok(Outcome::Created)
+    }
+}
+
+/// Writes a manifest to a new file. An existing file is kept, because it may have been edited. This is an error unless
+/// it has the same content, as after a run without `--yes`.
+fn write_new(file: &Path, manifest: Value) -> anyhow::Result<()> {
+    let mut text = Vec::new();
+    yaml::write(&[manifest], &mut text)?;
+    match File::create_new(file) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => {
+            let is_same = fs::read(file).is_ok_and(|existing| existing == text);
+            ensure!(
+                is_same,
+                "{} exists already; delete it, or name another file with --output",
+                file.display()
+            );
+            Ok(())
+        }
+        out => out.and_then(|mut out| out.write_all(&text)).with_context(|| file.display().to_string()),
+    }
+}
+
+/// The manifest of a cluster like the old one, but with only this database. `fill` says where its data comes from.
+pub fn manifest(
+    cluster: &MultigresCluster,
+    database: &str,
+    name: &str,
+    fill: impl FnOnce(&mut DatabaseTemplateSpec),
+) -> anyhow::Result<Value> {
+    let mut spec = cluster.spec.clone();
+    if cluster.name_any() == name {
+        bail!("{} is the old cluster; give the new one another name", quote(name));
+    }
+    // These settings only concern the old cluster.
+    (spec.paused, spec.restarted_at, spec.force_rollout_at, spec.workload_revision) =
+        (None, None, None, None);
+    spec.switchover = None;
+    let databases = spec.databases.get_or_insert_default();
+    databases.templates.retain(|template| template.name == database);
+    // Admission stores the only database of the new cluster here.
+    let default_database = databases.default_database.take();
+    let has_units = default_database.is_some();
+    // The database gets the gateways of the cells, which must not expose it further than its own did.
+    if default_database.is_some_and(|name| name != database) {
+        let unit_of = databases.templates.first().map(|template| &template.spec);
+        for cell in &mut spec.cells.templates {
+            let service = resolve::gateway(&cluster.spec, Some(cell), unit_of).service;
+            cell.spec.multi_gateway.get_or_insert_default().service = Some(service);
+        }
+    }
+    if let Some(DatabaseTemplate { spec, .. }) = databases.templates.first_mut() {
+        // Without units, no other table group has ever had data.
+        spec.table_groups.retain(|group| has_units || group.name == defaults::TABLE_GROUP);
+        (spec.restore_from, spec.import_from) = (None, None);
+        fill(spec);
+    }
+    // If both clusters use the same etcd, each needs its own path. A managed one, also that of a cell, is not shared.
+    let own = |path: &str| format!("{path}-{name}");
+    if spec.global_topo_server.external.is_some() {
+        spec.global_topo_server.root_path = own(&spec.global_topo_server.root_path);
+    }
+    let topologies = spec.cells.templates.iter_mut().filter_map(|cell| cell.spec.topo_server.as_mut());
+    for external in topologies.filter_map(|topology| topology.external.as_mut()) {
+        external.root_path = own(&external.root_path);
+    }
+    Ok(json!({
+        "apiVersion": MultigresCluster::api_version(&()),
+        "kind": MultigresCluster::kind(&()),
+        "metadata": { "name": name, "namespace": cluster.namespace() },
+        "spec": spec,
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_edited_manifest_is_kept() {
+        let restored = json!({"kind": "MultigresCluster"});
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("again.yaml");
+        write_new(&file, restored.clone()).unwrap();
+        write_new(&file, restored).unwrap();
+        let error = write_new(&file, json!({ "kind": "other" })).unwrap_err().to_string();
+        assert!(error.contains("again.yaml exists already"), "{error}");
+    }
+}

@@ -1,0 +1,203 @@
+//! `upgrade`: moves a database to a new cluster with another major version of PostgreSQL.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::{Context, bail, ensure};
+use kube::ResourceExt;
+use multigres_crds::labels::APPROVE;
+use multigres_crds::resolve::image_tag;
+use multigres_crds::v1alpha1::{
+    DatabaseTemplateSpec, ImportFrom, ImportMethod, ImportStatus, ImportStep, MultigresCluster, STALLED,
+    condition,
+};
+use multigres_webhooks::plan;
+use multigres_webhooks::report::quote;
+use serde_json::json;
+
+use super::session::{Session, failed};
+use super::successor::{self, Outcome, Proposal};
+use super::target::Target;
+use super::{INTERRUPTED, change, follow, print_line};
+use crate::cli::{Exit, UNUSABLE};
+use crate::status::progress::import_bar;
+
+/// Move a database to a new cluster with a newer major version of PostgreSQL
+///
+/// Writes the manifest of a new cluster with the settings of the old one, and shows what it would do. The new database
+/// follows the old one by logical replication. At the cutover, the old one becomes read-only, and clients move to the
+/// connection Secrets of the new cluster. The old database stays, without the later writes.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// CLUSTER/DATABASE, or only CLUSTER if it has a single database
+    #[arg(value_name = "CLUSTER/DATABASE")]
+    source: Target,
+    /// The new image of PostgreSQL, for example postgres:17.7
+    #[arg(long)]
+    image: String,
+    /// Name of the new cluster. Default: that of the old one with the major version, for example shop-pg17
+    #[arg(long, value_name = "NAME")]
+    to: Option<String>,
+    /// File for the manifest. Default: the name of the new cluster with .yaml
+    #[arg(short, long, value_name = "FILE")]
+    output: Option<PathBuf>,
+    /// Create the cluster, wait for the copy, and cut over. After an interruption, the same command continues
+    #[arg(short, long)]
+    yes: bool,
+}
+
+/// Proposes the new cluster, and leads through the import if the user wants that.
+pub async fn run(session: &Session, args: &Args) -> Exit {
+    let old = session.cluster(&args.source.cluster).await?;
+    let database = args.source.database_of(&old)?;
+    let name = args.to.clone().unwrap_or_else(|| new_name(&old.name_any(), &args.image));
+    let from = ImportFrom {
+        method: Some(ImportMethod::Logical),
+        cluster: Some(old.name_any()),
+        ..ImportFrom::default()
+    };
+    if let Some(mut new) = session.api::<MultigresCluster>().get_opt(&name).await.map_err(failed)? {
+        let is_begun = import_of(&mut new, &database).is_some_and(|own| own.request() == from);
+        ensure!(is_begun, "there is a cluster {} already; name a new one with --to", quote(&name));
+        ensure!(args.yes, "the upgrade to cluster {} has begun; to continue it, add --yes", quote(&name));
+    } else {
+        let manifest = successor::manifest(&old, &database, &name, |spec| upgraded(spec, &args.image, from))?;
+        let proposal = Proposal { manifest, file: args.output.as_deref(), purpose: "start the copy" };
+        match proposal.carry_out(session, args.yes).await? {
+            Outcome::Refused => return Ok(ExitCode::from(UNUSABLE)),
+            Outcome::Shown => return Ok(ExitCode::SUCCESS),
+            Outcome::Created => {}
+        }
+    }
+    let is_copied = |step| matches!(step, ImportStep::Following | ImportStep::CuttingOver | ImportStep::Done);
+    if reach(session, &name, &database, is_copied).await?.is_none() {
+        eprintln!("the copy continues, without a cutover");
+        return Ok(ExitCode::from(INTERRUPTED));
+    }
+    cut_over(session, &name, &database).await?;
+    let Some(done) = reach(session, &name, &database, |step| step == ImportStep::Done).await? else {
+        eprintln!("the cutover continues");
+        return Ok(ExitCode::from(INTERRUPTED));
+    };
+    print_line(&done.message)?;
+    let secrets =
+        format!("kubectl get secrets -l {}={name}{}", multigres_crds::labels::CLUSTER, session.options());
+    print_line(&format!("move the clients to the connection Secrets of cluster {name}: {secrets}"))?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The name of the old cluster, with the major version in place of an earlier one.
+fn new_name(cluster: &str, image: &str) -> String {
+    let base = cluster
+        .rsplit_once("-pg")
+        .filter(|(_, major)| major.parse::<u8>().is_ok())
+        .map_or(cluster, |(base, _)| base);
+    let major = image_tag(image).and_then(|tag| tag.split(|c: char| !c.is_ascii_digit()).next());
+    major
+        .filter(|major| major.len() == 2)
+        .map_or_else(|| format!("{cluster}-new"), |major| format!("{base}-pg{major}"))
+}
+
+/// Gives every pool of a database the image, and the database its source.
+fn upgraded(spec: &mut DatabaseTemplateSpec, image: &str, from: ImportFrom) {
+    let short = spec.pools.iter_mut().flat_map(|cell| [&mut cell.primary, &mut cell.replica]).flatten();
+    let full = spec.table_groups.iter_mut().flat_map(|group| &mut group.shard_template.pools);
+    for container in short.map(|pool| &mut pool.postgres).chain(full.map(|pool| &mut pool.postgres)).flatten()
+    {
+        container.image = None;
+    }
+    let images = spec.images.get_or_insert_default();
+    (images.postgres, images.postgres_major) = (Some(image.to_owned()), None);
+    // The import creates the versions of the new image.
+    spec.extensions.iter_mut().for_each(|extension| extension.version = None);
+    spec.import_from = Some(Box::new(from));
+}
+
+fn import_of<'c>(cluster: &'c mut MultigresCluster, database: &str) -> Option<&'c mut ImportFrom> {
+    let template =
+        cluster.spec.databases.as_mut()?.templates.iter_mut().find(|template| template.name == database)?;
+    template.spec.import_from.as_deref_mut()
+}
+
+/// Sets `cutover`, and approves this change.
+async fn cut_over(session: &Session, name: &str, database: &str) -> anyhow::Result<()> {
+    let old = session.cluster(name).await?;
+    let mut new = old.clone();
+    import_of(&mut new, database).context("importFrom was removed")?.cutover = Some(true);
+    if new.spec == old.spec {
+        return Ok(());
+    }
+    let templates = new.spec.databases.as_ref().map(|databases| &databases.templates);
+    let mut patch = json!({ "spec": { "databases": { "templates": templates } } });
+    if old.spec.changes.as_ref().is_some_and(|changes| changes.approval.is_some()) {
+        patch["metadata"] = json!({ "annotations": { APPROVE: plan::id(&old.spec, &new.spec) } });
+    }
+    let (_, consequences) = change::merge::<MultigresCluster>(session, name, patch).await?;
+    Ok(change::print_consequences(&consequences)?)
+}
+
+/// Shows the progress until the import is at a step. None if the user interrupts the command.
+async fn reach(
+    session: &Session,
+    name: &str,
+    database: &str,
+    is_reached: impl Fn(ImportStep) -> bool,
+) -> anyhow::Result<Option<ImportStatus>> {
+    let mut told = String::new();
+    let check = |cluster: &MultigresCluster| {
+        let status = cluster.status.as_ref()?;
+        let import = status.databases.get(database)?.import.as_ref();
+        if let Some(import) = import.filter(|import| is_reached(import.step)) {
+            return Some(Ok(import.clone()));
+        }
+        let stalled = condition(&status.conditions, STALLED).filter(|stalled| stalled.status == "True");
+        let ended = import.filter(|import| import.step.is_final()).map(|import| &import.message);
+        if let Some(message) = stalled.map(|stalled| &stalled.message).or(ended) {
+            return Some(Err(message.clone()));
+        }
+        let progress = import.map(|import| format!("{} {}", import_bar(import), import.message))?;
+        if progress != told {
+            eprintln!("{progress}");
+            told = progress;
+        }
+        None
+    };
+    match follow::until(session, name, check).await?.transpose() {
+        Ok(import) => Ok(import),
+        Err(message) => bail!("{message}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use multigres_crds::resolve;
+
+    use super::*;
+
+    #[test]
+    fn the_new_cluster_is_named_after_its_version() {
+        for (cluster, image, expected) in [
+            ("shop", "postgres:17.7-trixie", "shop-pg17"),
+            ("shop-pg15", "registry:5000/postgres:17", "shop-pg17"),
+            ("shop-pgx", "postgres:17", "shop-pgx-pg17"),
+            ("shop", "pgctld:v0.1.0", "shop-new"),
+        ] {
+            assert_eq!(new_name(cluster, image), expected);
+        }
+    }
+
+    #[test]
+    fn every_pool_gets_the_new_image_and_no_former_source() {
+        let old: MultigresCluster =
+            serde_saphyr::from_str(include_str!("../../../tests/samples/every-field.yaml")).unwrap();
+        let from = ImportFrom { cluster: Some("old".to_owned()), ..ImportFrom::default() };
+        for template in &old.spec.databases.as_ref().unwrap().templates {
+            let fill = |spec: &mut DatabaseTemplateSpec| upgraded(spec, "postgres:17", from.clone());
+            let new = serde_json::from_value(successor::manifest(&old, &template.name, "new", fill).unwrap())
+                .unwrap();
+            let shard = resolve::shards(&new).next().unwrap().spec;
+            assert!(shard.pools.iter().all(|pool| pool.postgres.image == "postgres:17"), "{}", template.name);
+            assert_eq!((shard.restore_from, shard.import_from.as_deref()), (None, Some(&from)));
+        }
+    }
+}

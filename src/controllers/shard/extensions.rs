@@ -1,0 +1,85 @@
+//! Creates and updates the extensions of a shard.
+
+use std::time::Duration;
+
+use multigres_crds::v1alpha1::{Extension, MultiShard, Truth};
+use multigres_planner::extensions::{AVAILABLE, Available, Need, need};
+use multigres_planner::shard::ShardState;
+use multigres_planner::{Moment, Reason};
+use multigres_webhooks::report::quote;
+
+use crate::controllers::child::topology;
+use crate::controllers::context::Context;
+use crate::status::Trouble;
+
+/// Interval at which PostgreSQL is asked again, although the spec and the primary's pod are the same.
+const CHECK_INTERVAL: Duration = Duration::from_mins(1);
+
+/// The last check.
+#[derive(Clone)]
+pub struct CheckedExtensions {
+    /// The spec, the uid of the primary's pod, and true if all pods were up to date.
+    of: (Vec<Extension>, String, bool),
+    at: Moment,
+    trouble: Option<Trouble>,
+}
+
+/// Gives the primary the extensions of the spec. Returns the reason why one is not as the spec says.
+pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<Trouble> {
+    if shard.spec.extensions.is_empty() {
+        return None;
+    }
+    let last = cx.shards.with(shard, |known| known.extensions.clone());
+    let serves = state.roles.serving_writes == Truth::True && !state.is_paused;
+    let Some(primary) = state.roles.primary.as_deref().and_then(|pod| state.living(pod)).filter(|_| serves)
+    else {
+        return last?.trouble;
+    };
+    let of = (shard.spec.extensions.clone(), primary.uid.clone(), !state.has_work());
+    if let Some(last) = last.filter(|last| last.of == of && state.now.since(last.at) < CHECK_INTERVAL) {
+        return last.trouble;
+    }
+    let Some(available) = available(shard, cx).await else {
+        return Some(Trouble::passing(
+            Reason::TopologyUnknown,
+            "The extensions cannot be read from the primary.",
+        ));
+    };
+    let mut problems = Vec::new();
+    for extension in &shard.spec.extensions {
+        problems.extend(provide(shard, cx, extension, &available, of.2).await);
+    }
+    // The new pods may have what the old ones lack.
+    let trouble = (!problems.is_empty()).then(|| Trouble {
+        reason: Reason::ExtensionUnavailable,
+        message: problems.join(" "),
+        lasting: of.2,
+    });
+    let checked = CheckedExtensions { of, at: state.now, trouble: trouble.clone() };
+    cx.shards.with(shard, |known| known.extensions = Some(checked));
+    trouble
+}
+
+async fn available(shard: &MultiShard, cx: &Context) -> Option<Vec<Available>> {
+    serde_json::from_str(&topology::execute(shard, cx, AVAILABLE.to_owned()).await.ok()??).ok()
+}
+
+/// Creates or updates an extension, and returns the problem with it. An update waits until every instance has the new image.
+async fn provide(
+    shard: &MultiShard,
+    cx: &Context,
+    extension: &Extension,
+    available: &[Available],
+    may_update: bool,
+) -> Option<String> {
+    let name = quote(&extension.name);
+    let statements = match need(extension, available)? {
+        Need::Image => {
+            return Some(format!("The PostgreSQL image lacks extension {name}; use one that has it."));
+        }
+        Need::Update(_) if !may_update => return None,
+        Need::Create(statements) | Need::Update(statements) => statements,
+    };
+    let trouble = topology::execute(shard, cx, statements).await.err()?;
+    Some(format!("Extension {name} is not as the spec says: {}.", trouble.message))
+}

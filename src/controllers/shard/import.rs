@@ -1,0 +1,162 @@
+//! Imports the data of a shard. A Job copies it into the running primary, and clients get their Secrets afterwards.
+
+mod report;
+
+use std::sync::Arc;
+
+use kube::{Resource, ResourceExt};
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::{ImportFrom, ImportStatus, ImportStep, MultiShard, Truth};
+use multigres_planner::import::{self, Found, Next, Stage, Task};
+use multigres_planner::shard::ShardState;
+
+use self::report::Progress;
+pub use self::report::{condition, trouble};
+use super::{backups, job_message};
+use crate::build::import::Import;
+use crate::build::job::REQUEST;
+use crate::controllers::child::pods::{self, JOB_NAME};
+use crate::controllers::child::topology;
+use crate::controllers::child::wanted::Wanted;
+use crate::controllers::context::Context;
+use crate::events::EventReason;
+use crate::observe::{ObjectKey, Observed};
+
+/// The import that the status of a shard shows.
+pub fn recorded(shard: &MultiShard) -> Option<&ImportStatus> {
+    shard.status.as_ref()?.import.as_ref()
+}
+
+/// True while clients must not get at the database.
+pub fn is_unfinished(status: Option<&ImportStatus>) -> bool {
+    status.is_some_and(|status| !status.step.is_final())
+}
+
+/// Name of a shard that follows this one through a replication slot.
+pub fn importer(source: &MultiShard, cx: &Context) -> Option<String> {
+    let follows = |other: &MultiShard| {
+        recorded(other).is_some_and(|status| status.slot.is_some() && status.step != ImportStep::Failed)
+            && other.spec.import_from.as_deref().is_some_and(|from| is_source(source, other, from))
+    };
+    cx.stores.shards.find(follows).map(|other| other.name_any())
+}
+
+fn is_source(source: &MultiShard, of: &MultiShard, from: &ImportFrom) -> bool {
+    let names = (source.spec.cluster.as_str(), source.spec.database.as_str());
+    from.source(&of.spec.cluster, &of.spec.database) == Some(names)
+        && source.namespace_str() == of.namespace_str()
+        && source.uid_str() != of.uid_str()
+}
+
+/// Takes the next step of a shard's import, if it has one.
+pub async fn plan(
+    shard: &MultiShard,
+    cx: &Context,
+    seen: &ShardState,
+    wanted: &mut Wanted,
+) -> Option<ImportStatus> {
+    let (from, before) = (shard.spec.import_from.as_deref(), recorded(shard));
+    if let Some(ended) = before.filter(|before| before.step.is_final()) {
+        return (from.is_some() || ended.step == ImportStep::Abandoned).then(|| ended.clone());
+    }
+    let name = shard.spec.names().import();
+    let job = cx.objects.get(&ObjectKey::new("Job", shard.namespace_str(), &name));
+    if from.is_none() && before.is_none() && job.is_none() {
+        return None;
+    }
+    let importer = Importer { shard, cx, name, job };
+    let Some(status) = importer.step(seen, wanted).await else {
+        wanted.kept.extend(["Job", "PersistentVolumeClaim", "NetworkPolicy"].map(|kind| importer.key(kind)));
+        return Some(report::waiting(before));
+    };
+    if status.step.is_final() {
+        cx.events.once(&shard.object_ref(&()), EventReason::ImportEnded, status.message.clone()).await;
+    }
+    Some(status)
+}
+
+struct Importer<'a> {
+    shard: &'a MultiShard,
+    cx: &'a Context,
+    /// Name of the Job.
+    name: String,
+    job: Option<Observed>,
+}
+
+impl Importer<'_> {
+    fn key(&self, kind: &'static str) -> ObjectKey {
+        ObjectKey::new(kind, self.shard.namespace_str(), &self.name)
+    }
+
+    /// None while the database cannot be asked. Objects that this does not add to `wanted` are deleted.
+    async fn step(&self, seen: &ShardState, wanted: &mut Wanted) -> Option<ImportStatus> {
+        let Self { shard, cx, .. } = *self;
+        if seen.roles.serving_writes != Truth::True {
+            return None;
+        }
+        // This comes first, so that no pod changes the record after it is read.
+        let is_idle = self.job.is_none() && self.has_no_pods().await;
+        let found = topology::execute(shard, cx, import::STATE.to_owned()).await.ok()??;
+        let found: Found = serde_json::from_str(&found).ok()?;
+        let copied =
+            found.record.as_ref().filter(|record| matches!(record.stage, Stage::Copied | Stage::Following));
+        let is_backed_up = match copied.and_then(|record| record.copied) {
+            Some(copied) => backups::ensure_full(shard, cx, &format!("import-{copied}")).await,
+            None => false,
+        };
+        let from = shard.spec.import_from.as_deref();
+        let progress = match import::next(from, &found, is_backed_up) {
+            // A check must see the image that the spec asks for.
+            Next::Run(..) if found.record.is_none() && self.job.is_none() && seen.has_work() => return None,
+            Next::Run(task, from) => self.run(task, from, is_idle, wanted).await,
+            Next::AwaitBackup => Progress::AwaitsBackup,
+            Next::End(_) if !is_idle => Progress::Stops,
+            Next::End(stage) => {
+                if let Some(record) = &found.record {
+                    topology::execute(shard, cx, import::end(record, stage)).await.ok()?;
+                }
+                Progress::Ended(stage)
+            }
+            Next::Ended(stage) => Progress::Ended(stage),
+            Next::Ignore => Progress::Ignored,
+        };
+        Some(report::status(&self.name, &found, is_backed_up, progress))
+    }
+
+    /// Lets the Job of a task run. That of another task ends first.
+    async fn run(&self, task: Task, from: &ImportFrom, is_idle: bool, wanted: &mut Wanted) -> Progress {
+        let Self { shard, cx, .. } = *self;
+        let sources: Vec<Arc<MultiShard>> =
+            cx.stores.shards.state().into_iter().filter(|source| is_source(source, shard, from)).collect();
+        if task == Task::Copy && from.secret_ref.is_none() && sources.len() != 1 {
+            return Progress::NoSource(sources.len());
+        }
+        let import = Import { shard, from, source: sources.first().map(AsRef::as_ref), task };
+        wanted.manifests.extend(import.policy(&cx.environment));
+        let current =
+            self.job.as_ref().filter(|job| !job.deleting && job.has_label(REQUEST, &import.request()));
+        let claim = cx.objects.get(&self.key("PersistentVolumeClaim"));
+        if current.is_some() || (is_idle && claim.is_none()) {
+            wanted.kept.extend([self.key("Job"), self.key("PersistentVolumeClaim")]);
+            wanted.manifests.extend(import.claim().filter(|_| claim.is_none()));
+            wanted.manifests.extend(import.job().filter(|_| current.is_none()));
+        }
+        let Some(run) = current.and_then(|job| job.job.as_deref().copied()) else {
+            return Progress::Runs(task, None);
+        };
+        let message = job_message::read(cx, shard.namespace_str(), &self.name).await;
+        match run.ended {
+            Some((_, false)) => Progress::Failed(message),
+            _ => Progress::Runs(task, message),
+        }
+    }
+
+    /// False if a pod of an earlier Job may still run.
+    async fn has_no_pods(&self) -> bool {
+        let labels = [(JOB_NAME.to_owned(), self.name.clone())].into();
+        pods::list(self.cx, self.shard.namespace_str(), labels).await.is_some_and(|pods| {
+            let mut phases = pods.iter().map(|pod| pod.status.as_ref()?.phase.as_deref());
+            phases.all(|phase| matches!(phase, Some("Succeeded" | "Failed")))
+        })
+    }
+}

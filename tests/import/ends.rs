@@ -1,0 +1,189 @@
+//! The two servers of an import, and its Job as a process.
+
+use std::fs::{self, File};
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::{Child, Command};
+use std::time::{Duration, Instant};
+
+use multigres_crds::v1alpha1::MultiShard;
+use multigres_operator::build::import::Import;
+use multigres_planner::import::{Found, Record, STATE, Task};
+use rustix::process::{Pid, Signal, kill_process_group};
+use serde_json::{Value, from_value, json};
+use tempfile::TempDir;
+
+use crate::postgres::{Running, Server};
+
+pub const PASSWORD: &str = r"se:cr\et'1";
+pub const SOURCE: &str = "the shop";
+const TARGET: &str = "users_db";
+/// Only the users of an import need a password.
+const ACCESS: &str = "local all mover,multigres_import scram-sha-256\nlocal all all trust\n";
+
+pub struct Ends {
+    _running: [Running; 2],
+    pub source: Server,
+    pub target: Server,
+    pub shard: MultiShard,
+    directory: TempDir,
+}
+
+/// A running Job. It is killed when this is dropped.
+pub struct Job(Child);
+
+impl Drop for Job {
+    fn drop(&mut self) {
+        let _ = kill_process_group(Pid::from_child(&self.0), Signal::KILL);
+        self.0.wait().unwrap();
+    }
+}
+
+impl Ends {
+    /// PostgreSQL 15 with an application's database, and an empty 17. None on a machine without `micromamba`.
+    pub async fn start(method: &str) -> Option<Self> {
+        let Some((source, target)) = Server::new("15.18").zip(Server::new("17.10")) else {
+            testbed::report("import: not run against PostgreSQL, which is installed with micromamba");
+            return None;
+        };
+        let start = async |server: &Server, settings: &str| {
+            fs::write(server.file("pg_hba.conf"), ACCESS).unwrap();
+            server.start(settings).await.unwrap().0
+        };
+        let running = [
+            start(&source, "").await,
+            start(&target, "log_statement = all\nwal_retrieve_retry_interval = 200").await,
+        ];
+        psql(
+            &source,
+            "postgres",
+            "postgres",
+            &["-f", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/import/source.sql")],
+        )
+        .unwrap();
+        psql(&target, "postgres", "postgres", &["-c", &format!("create database {TARGET}")]).unwrap();
+        let cluster = serde_saphyr::from_str(include_str!("../samples/two-cells.yaml")).unwrap();
+        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
+        shard.spec.import_from = from_value(json!({"method": method, "secretRef": {"name": "old"}})).unwrap();
+        let roles = json!([{"name": "app", "access": "readWrite"}]);
+        shard.spec.database_record.as_mut().unwrap().roles = from_value(roles).unwrap();
+        let ends = Self { _running: running, source, target, shard, directory: tempfile::tempdir().unwrap() };
+        for directory in ["secrets/source", "secrets/multigres", "memory"] {
+            fs::create_dir_all(ends.file(directory)).unwrap();
+        }
+        fs::write(ends.file("secrets/multigres/password"), "unused").unwrap();
+        for (key, value) in
+            [("host", ends.source.host()), ("username", "mover"), ("dbname", SOURCE), ("password", PASSWORD)]
+        {
+            ends.set_key(key, value);
+        }
+        Some(ends)
+    }
+
+    pub fn file(&self, name: &str) -> PathBuf {
+        self.directory.path().join(name)
+    }
+
+    /// Writes a key of the source's Secret, as `echo` would.
+    pub fn set_key(&self, key: &str, value: &str) {
+        fs::write(self.file("secrets/source").join(key), format!("{value}\n")).unwrap();
+    }
+
+    /// Starts the container of the Job, with the paths of this test.
+    pub fn spawn(&self, task: Task) -> Job {
+        let from = self.shard.spec.import_from.as_deref().unwrap();
+        let job = Import { shard: &self.shard, from, source: None, task }.job().unwrap();
+        let container = &job.pod_template().unwrap()["spec"]["containers"][0];
+        let root = self.directory.path().display();
+        let text = |value: &Value| {
+            let text = value
+                .as_str()
+                .unwrap_or_default()
+                .replace("$$", "$")
+                .replace("=/data/", &format!("={root}/"));
+            text.replace("/var/run/", &format!("{root}/")).replace("/dev/shm", &format!("{root}/memory"))
+        };
+        let mut words =
+            ["command", "args"].iter().flat_map(|list| container[list].as_array().unwrap()).map(text);
+        let mut command = Command::new(words.next().unwrap());
+        let variables = container["env"].as_array().unwrap().iter();
+        command
+            .args(words)
+            .envs(variables.map(|variable| (text(&variable["name"]), text(&variable["value"]))));
+        let log = File::options().create(true).append(true).open(self.file("log")).unwrap();
+        command
+            .env("PATH", format!("{}:/usr/bin:/bin", self.target.programs().display()))
+            .env("TARGET_HOSTS", format!("/absent,{}", self.target.host()))
+            .env("LAST_WORDS", self.file("words"))
+            .env_remove("PGPORT")
+            .stdout(log.try_clone().unwrap())
+            .stderr(log);
+        Job(command.process_group(0).spawn().unwrap())
+    }
+
+    /// Runs a task to its end. Fails with the exit code and the termination message.
+    pub fn run(&self, task: Task) -> Result<(), (i32, String)> {
+        let mut job = self.spawn(task);
+        self.until("the Job ends", || job.0.try_wait().unwrap().is_some());
+        match job.0.wait().unwrap().code().unwrap() {
+            0 => Ok(()),
+            code => Err((code, fs::read_to_string(self.file("words")).unwrap())),
+        }
+    }
+
+    pub fn until(&self, what: &str, mut holds: impl FnMut() -> bool) {
+        let began = Instant::now();
+        while !holds() {
+            assert!(
+                began.elapsed() < Duration::from_mins(3),
+                "not seen: {what}\n{}\n{:?}",
+                self.log(),
+                self.record()
+            );
+            std::thread::sleep(Duration::from_millis(200));
+        }
+    }
+
+    pub fn log(&self) -> String {
+        fs::read_to_string(self.file("log")).unwrap()
+    }
+
+    /// The record, as the operator reads it.
+    pub fn record(&self) -> Option<Record> {
+        serde_json::from_str::<Found>(&self.at_target(STATE)).unwrap().record
+    }
+
+    pub fn at_source(&self, sql: &str) -> String {
+        psql(&self.source, "postgres", SOURCE, &["-c", sql]).unwrap()
+    }
+
+    pub fn at_target(&self, sql: &str) -> String {
+        psql(&self.target, "postgres", TARGET, &["-c", sql]).unwrap()
+    }
+
+    pub fn assert_equal_data(&self) {
+        for relation in [
+            "orders",
+            "events",
+            r#""Odd Names"."a|b'c""#,
+            "totals",
+            "(select last_value, is_called from orders_id_seq)",
+        ] {
+            let digest = format!(
+                "select count(*), md5(string_agg(it::text, '' order by it::text)) from {relation} it"
+            );
+            assert_eq!(self.at_source(&digest), self.at_target(&digest), "{relation}");
+        }
+    }
+}
+
+/// The output of psql, or its errors.
+pub fn psql(server: &Server, user: &str, database: &str, arguments: &[&str]) -> Result<String, String> {
+    let mut command = Command::new(server.programs().join("psql"));
+    command
+        .args(["-XqAt", "-v", "ON_ERROR_STOP=1", "-h", server.host(), "-U", user, "-d", database])
+        .args(arguments);
+    let output = command.env("PGCLIENTENCODING", "UTF8").env_remove("PGPORT").output().unwrap();
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
+    if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) }
+}

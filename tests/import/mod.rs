@@ -1,0 +1,194 @@
+//! The script of imports, between real servers.
+
+mod ends;
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::{fs, iter, thread};
+
+use multigres_planner::import::{Stage, Task, end};
+
+use self::ends::{Ends, PASSWORD, SOURCE, psql};
+
+/// The exit code after which a Job makes no further attempt.
+const REFUSED: i32 = 75;
+/// Number of the things that an import adds to its source.
+const TRACES: &str =
+    "select (select count(*) from pg_replication_slots) + (select count(*) from pg_publication)";
+const FENCES: &str = "select count(*) from pg_namespace where nspname ~ '^multigres_import'";
+
+fn is_at(ends: &Ends, stage: Stage) -> bool {
+    ends.record().is_some_and(|record| record.stage == stage)
+}
+
+fn follow(ends: &Ends) {
+    let _job = ends.spawn(Task::Copy);
+    ends.until("the copy follows", || is_at(ends, Stage::Following));
+}
+
+/// Inserts an order as a driver does that overrides a read-only default. Returns its id.
+fn order(ends: &Ends) -> Result<String, String> {
+    psql(
+        &ends.source,
+        "app",
+        SOURCE,
+        &["-c", "begin read write; insert into orders default values returning id; commit"],
+    )
+}
+
+#[tokio::test]
+async fn a_dump_is_restored_for_the_declared_roles() {
+    let Some(ends) = Ends::start("Dump").await else { return };
+    ends.at_source("set role mover; select lo_from_bytea(77, 'large')");
+    ends.run(Task::Copy).unwrap();
+    let record = ends.record().unwrap();
+    assert_eq!((record.stage, record.tables), (Stage::Copied, Some(4)));
+
+    // A pod that died before its end leaves data that the next one removes.
+    ends.at_target(&end(&record, Stage::Copying));
+    ends.run(Task::Copy).unwrap();
+    ends.assert_equal_data();
+    let facts = "select (select tableowner from pg_tables where tablename = 'orders'), lo_get(77) = 'large',
+        has_table_privilege('multigres_read_write', 'orders', 'insert'), has_table_privilege('multigres_read_only', 'events', 'select'),
+        has_function_privilege('app', 'secret()', 'execute'), has_function_privilege('multigres_read_only', 'secret()', 'execute'),
+        (select count(*) from pg_roles where rolcanlogin)";
+    assert_eq!(ends.at_target(facts), "multigres_owner|t|t|t|t|f|1");
+
+    ends.at_target(&end(&record, Stage::Imported));
+    ends.at_target("delete from events");
+    ends.run(Task::Copy).unwrap();
+    assert_eq!(ends.at_target("select count(*) from events"), "0");
+}
+
+#[tokio::test]
+async fn the_check_reports_all_problems_before_anything_is_copied() {
+    let Some(mut ends) = Ends::start("Logical").await else { return };
+    ends.set_key("password", "wrong");
+    let (code, words) = ends.run(Task::Copy).unwrap_err();
+    assert!(
+        code != REFUSED && words.contains("no connection") && words.contains("authentication failed"),
+        "{words}"
+    );
+
+    ends.set_key("password", PASSWORD);
+    ends.at_source(
+        "create table keyless (); create unlogged table fleeting (id int primary key); select lo_create(0);
+        create extension adminpack; create policy other on orders to mover using (true); alter role mover noreplication;
+        revoke pg_signal_backend from mover; create function low(int) returns int language internal as 'int4abs';
+        update pg_database set datcollate = 'POSIX' where datname = current_database()",
+    );
+    ends.shard.spec.pools[0].data_volume_claim_template.resources.requests.storage = Some("1Mi".into());
+    let (code, words) = ends.run(Task::Copy).unwrap_err();
+    assert_eq!(code, REFUSED, "{words}");
+    for problem in [
+        "cannot read public.fleeting, public.keyless;",
+        "does not own public.fleeting, public.keyless;",
+        "replicated for public.keyless;",
+        "No WAL is written for public.fleeting;",
+        "Large objects",
+        "lacks the extensions adminpack;",
+        "name the roles mover;",
+        "give the user REPLICATION",
+        "could not fence",
+        "can create function public.low;",
+        r#""collation": "POSIX""#,
+        "a data volume only 1024 kB",
+    ] {
+        assert!(words.contains(problem), "{problem:?} is not in: {words}");
+    }
+    assert!(ends.record().is_none());
+    assert_eq!(ends.at_source(TRACES), "0");
+}
+
+#[tokio::test]
+async fn a_cutover_under_writes_loses_none() {
+    let Some(ends) = Ends::start("Logical").await else { return };
+    let has_ended = AtomicBool::new(false);
+    let acknowledged: Vec<String> = thread::scope(|scope| {
+        let write = || {
+            iter::from_fn(|| (!has_ended.load(Ordering::Relaxed)).then(|| order(&ends))).flatten().collect()
+        };
+        let writers = [scope.spawn(write), scope.spawn(write)];
+        let moved = scope.spawn(|| {
+            follow(&ends);
+            // A new primary has no password for the source.
+            fs::remove_file(ends.file("memory/source.pgpass")).unwrap();
+            ends.at_source("select pg_terminate_backend(active_pid) from pg_replication_slots");
+            let first = ends.spawn(Task::Cutover);
+            ends.until("the fence closes", || ends.log().contains("wait for the last changes"));
+            drop(first);
+            ends.run(Task::Cutover).unwrap();
+        });
+        let result = moved.join();
+        has_ended.store(true, Ordering::Relaxed);
+        result.unwrap();
+        writers.into_iter().flat_map(|writer| -> Vec<String> { writer.join().unwrap() }).collect()
+    });
+    let kept =
+        ends.at_target(&format!("select count(*) from orders where id in ({})", acknowledged.join(",")));
+    assert_eq!(kept, acknowledged.len().to_string());
+    ends.assert_equal_data();
+    assert!(order(&ends).unwrap_err().contains("read-only"));
+    assert_eq!([ends.at_source(TRACES), ends.at_target("select count(*) from pg_subscription")], ["0", "0"]);
+    assert!(!ends.file("memory/source.pgpass").exists());
+    let record = ends.record().unwrap();
+    for text in [ends.log(), ends.target.log(), ends.source.log(), format!("{record:?}")] {
+        assert!(!text.contains("se:cr") && !text.contains(r"se\:cr"), "{text}");
+    }
+
+    assert_eq!(record.stage, Stage::Imported);
+    let remark = record.remark.unwrap();
+    let statements = remark.split_once("run there: ").unwrap().1.split_terminator(';');
+    psql(
+        &ends.source,
+        "postgres",
+        SOURCE,
+        &statements.flat_map(|statement| ["-c", statement]).collect::<Vec<_>>(),
+    )
+    .unwrap();
+    order(&ends).unwrap();
+}
+
+#[tokio::test]
+async fn a_copy_that_differs_does_not_take_over_and_can_be_given_up() {
+    let Some(ends) = Ends::start("Logical").await else { return };
+    follow(&ends);
+    ends.at_target("delete from events where id = 7");
+    let (code, words) = ends.run(Task::Cutover).unwrap_err();
+    assert!(code == REFUSED && words.contains("than in the source: public.events_all."), "{words}");
+    assert_eq!(ends.at_source(FENCES), "0");
+    order(&ends).unwrap();
+
+    // An error is no reason to copy again.
+    ends.at_target("alter materialized view totals rename to other; create materialized view totals as select 1 / (count(*) - 499) from events with no data");
+    assert!(
+        ends.run(Task::Cutover).unwrap_err().1.contains("division by zero")
+            && is_at(&ends, Stage::CuttingOver)
+    );
+
+    ends.at_source(
+        "set role mover; create table late (id int primary key);
+        create table newer (like guarded including all); drop table guarded; alter table newer rename to guarded",
+    );
+    let (_, words) = ends.run(Task::Cutover).unwrap_err();
+    assert!(words.contains("has changed: public.guarded public.late."), "{words}");
+
+    ends.at_source(words.split_once("run in the source: ").unwrap().1);
+    assert!(ends.run(Task::Copy).unwrap_err().1.contains("the copy starts again"));
+    follow(&ends);
+    assert_eq!(ends.at_target("select (select count(*) from events), (select count(*) from late)"), "500|0");
+
+    ends.run(Task::Release).unwrap();
+    let record = ends.record().unwrap();
+    assert_eq!((ends.at_source(TRACES).as_str(), record.slot, record.leftovers), ("0", None, None));
+
+    follow(&ends);
+    ends.set_key("host", "/absent");
+    ends.run(Task::Release).unwrap();
+    assert!(
+        ends.record()
+            .unwrap()
+            .leftovers
+            .unwrap()
+            .contains("SELECT pg_drop_replication_slot('multigres_import_")
+    );
+}

@@ -1,0 +1,35 @@
+//! Cases of imports, encodings and extensions.
+
+use super::*;
+
+pub fn set(cluster: &mut Value, field: &str, value: Value) {
+    database(cluster, 0)["spec"][field] = value;
+}
+
+pub const CASES: &[Case] = &[
+    (
+        "I01",
+        |c| set(c, "importFrom", json!({"secretRef": {"name": "old"}, "method": "Logical", "cutover": true})),
+        &[],
+    ),
+    (
+        "I01",
+        |c| set(c, "importFrom", json!({"secretRef": {"name": "old"}, "cutover": true})),
+        &[("Invalid", "spec.databases.templates[0].spec.importFrom.cutover", "needs the method Logical")],
+    ),
+    ("I02", |c| set(c, "importFrom", json!({"database": "full"})), &[]),
+    (
+        "I02",
+        |c| {
+            set(c, "importFrom", json!({"database": "full"}));
+            group(c)["partitioning"]["shards"] = json!(2);
+        },
+        &[("Forbidden", "spec.databases.templates[0].spec.importFrom", "\"full\" has several shards")],
+    ),
+    ("C39", |c| set(c, "initdb", json!({"encoding": "LATIN1", "locale": "C"})), &[]),
+    (
+        "C39",
+        |c| set(c, "initdb", json!({"encoding": "LATIN1"})),
+        &[("Invalid", "spec.databases.templates[0].spec.initdb.encoding", "does not fit a locale for UTF-8")],
+    ),
+];
