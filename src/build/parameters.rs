@@ -140,7 +140,7 @@ track_commit_timestamp setting:       off
     }
 
     /// Runs a shell command that finds the scripts, with data of a major version, and these replacements of programs.
-    fn with_scripts(version: u32, programs: [(&str, &str); 2], command: &str) -> String {
+    fn with_scripts<const N: usize>(version: u32, programs: [(&str, &str); N], command: &str) -> String {
         let directory = tempfile::tempdir().unwrap();
         let at = |name: &str| directory.path().join(name);
         for name in ["etc", "data"] {
@@ -168,10 +168,38 @@ track_commit_timestamp setting:       off
             let programs = [("psql", psql), ("pg_rewind", r#"echo "rewind from $2""#)];
             with_scripts(version, programs, "pg_rewind --source-server 'host=a port=1' || echo failed")
         };
-        let psql = r#"echo "$5 on $3""#;
+        let psql = r#"[ "$5" != CHECKPOINT ] || echo "$5 on $3""#;
         assert_eq!(rewind(15, psql), "CHECKPOINT on host=a port=1\nrewind from host=a port=1\n");
         assert_eq!(rewind(15, "exit 2"), "failed\n");
         assert_eq!(rewind(16, psql), "rewind from host=a port=1\n");
+    }
+
+    #[test]
+    fn no_instance_is_rewound_to_a_deposed_primary() {
+        // The query has no result if a standby acknowledges the commits of the source.
+        for (theirs, checkpoint, recovery, is_rewound) in [
+            ("0000001E", 31, 0, false),
+            ("0000001E", 30, 31, false),
+            ("0000001F", 31, 0, true),
+            ("00000020", 31, 9, true),
+            ("", 31, 0, true),
+        ] {
+            let control = format!(
+                "echo \"Latest checkpoint's TimeLineID:  {checkpoint}\nMin recovery ending loc's timeline:  {recovery}\""
+            );
+            let programs = [
+                ("psql", &*format!("echo {theirs}")),
+                ("pg_controldata", &control),
+                ("pg_rewind", "echo rewound"),
+            ];
+            let output = with_scripts(17, programs, "pg_rewind --source-server host=a || echo failed");
+            let expected = if is_rewound {
+                "rewound\n"
+            } else {
+                "no rewind required: the source is a deposed primary\n"
+            };
+            assert_eq!(output, expected, "{theirs} {checkpoint} {recovery}");
+        }
     }
 
     /// Tells if a server starts, and if another rewind runs.

@@ -186,8 +186,10 @@ impl Actor<'_> {
     /// Ends a pod. Its StatefulSet creates a new one on the same volume.
     async fn end(&self, pod: &str, uid: &str, cause: &Cause) -> Result<bool, Trouble> {
         let evicted = if cause.is_idle() { None } else { Some(self.evict(pod, uid).await) };
+        // A deadlocked pod counts as ready, and the election may need it.
+        let is_needed = cause.deposes() || (*cause == Cause::Deadlocked && !self.state.roles.is_led());
         let is_overruled =
-            |trouble: &Trouble| cause.deposes() && trouble.reason == Reason::AwaitingDisruptionBudget;
+            |trouble: &Trouble| is_needed && trouble.reason == Reason::AwaitingDisruptionBudget;
         let (has_ended, reason, verb) =
             match evicted.filter(|evicted| !evicted.as_ref().is_err_and(is_overruled)) {
                 Some(evicted) => (evicted?, EventReason::PodEvicted, "Evicted"),

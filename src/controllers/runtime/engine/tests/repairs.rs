@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::super::*;
-use super::server::Server;
+use super::server::{PROTECTED, Server};
 use super::{cluster, dependencies, eventually, run_engine};
 use crate::topology::{Access, Error, HiddenFault, PoolerState, Role, Roles};
 
@@ -101,6 +101,28 @@ async fn a_repair_waits_for_a_missing_password() {
         )
         .await
         .unwrap();
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_budget_keeps_a_deadlocked_pod_of_a_shard_without_a_primary() {
+    let server = Server::default();
+    let mut shard: MultiShard =
+        resolve::shards(&serde_json::from_value(cluster("shop")).unwrap()).next().unwrap();
+    shard.spec.pools.truncate(1);
+    shard.spec.pools[0].replicas = 3;
+    let mut roles = create_instances(&server, &shard, &json!({"reason": PROTECTED}));
+    let deadlocked = roles.primary.take().unwrap();
+    roles.members.insert(deadlocked.clone(), PoolerState { is_locked_up: true, ..Default::default() });
+    let secret = &shard.spec.password.secret_key_ref;
+    let (metadata, data) = (json!({"name": secret.name, "namespace": "shop"}), json!({&secret.key: "b2xk"}));
+    server
+        .create("secrets", json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}));
+    server.create("multishards", json!(shard));
+    run_engine(Engine::new(&Scope::All, dependencies(server.client(), Scripted::new(roles))), async {
+        tokio::time::sleep(Duration::from_mins(2)).await;
+        assert_eq!((server.get("pods", "shop", &deadlocked), server.count("pods", "shop")), (None, 2));
     })
     .await;
 }

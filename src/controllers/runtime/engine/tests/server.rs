@@ -19,6 +19,9 @@ use tokio_util::sync::CancellationToken;
 
 type Key = (String, String, String);
 
+/// The reason in the status of a pod whose eviction a disruption budget refuses.
+pub const PROTECTED: &str = "Protected";
+
 /// A simulated API server that keeps its objects in memory.
 #[derive(Clone, Default)]
 pub struct Server(Arc<Mutex<State>>);
@@ -182,7 +185,7 @@ impl Server {
             };
         };
         let mut state = self.state();
-        let key = target.key(name);
+        let (key, is_eviction) = (target.key(name), target.subresource.as_deref() == Some("eviction"));
         match head.method {
             Method::GET => {
                 *state.reads.entry(key.clone()).or_default() += 1;
@@ -192,7 +195,15 @@ impl Server {
                 Some(object) => json_of(StatusCode::OK, &object),
                 None => missing(),
             },
-            _ if target.subresource.as_deref() == Some("eviction") => match state.remove(&key) {
+            _ if is_eviction
+                && state.objects.get(&key).is_some_and(|pod| pod["status"]["reason"] == PROTECTED) =>
+            {
+                json_of(
+                    StatusCode::TOO_MANY_REQUESTS,
+                    &json!({"kind": "Status", "status": "Failure", "code": 429}),
+                )
+            }
+            _ if is_eviction => match state.remove(&key) {
                 Some(_) => json_of(StatusCode::CREATED, &json!({"kind": "Status", "status": "Success"})),
                 None => missing(),
             },
