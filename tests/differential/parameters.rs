@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::values;
 use crate::postgres::Server;
 
-const VERSIONS: [&str; 3] = ["15.18", "16.14", "17.10"];
+const VERSIONS: [&str; 4] = ["15.18", "16.14", "17.10", "18.6"];
 /// Libraries that come with PostgreSQL and have parameters.
 const EXTENSIONS: &str =
     "auth_delay, auto_explain, pg_prewarm, pg_stat_statements, pg_trgm, plpgsql, postgres_fdw";

@@ -54,6 +54,7 @@ impl Bench {
         let operator = earlier_build().unwrap_or_else(|| PathBuf::from(OPERATOR));
         let mut images = options.images.clone();
         images.extend([Image::operator(operator.clone()), Image::versitygw()]);
+        images.extend(wants_postgresql_18().then(|| Image::postgres_18("18")));
         // `tests/conduct/` reads these files.
         // A bench removes the earlier logs of its name.
         let name = if options.workers.is_empty() { "e2e" } else { "workers" };
@@ -229,9 +230,23 @@ pub async fn delete_namespace(node: &Node, name: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
+fn wants_postgresql_18() -> bool {
+    std::env::var("POSTGRES").is_ok_and(|major| major == "18")
+}
+
+/// With `POSTGRES=18`, gives a manifest that version.
+pub fn with_wanted_postgresql(manifest: &str) -> String {
+    let images = if wants_postgresql_18() {
+        "images: {postgres: \"postgres:18\", pgctld: "
+    } else {
+        "images: {postgres: "
+    };
+    manifest.replace("images: {postgres: ", images)
+}
+
 /// The sample with two cells, with data on volumes of limited size.
 pub fn two_cells() -> Manifest {
-    let text = include_str!("../samples/two-cells.yaml");
+    let text = with_wanted_postgresql(include_str!("../samples/two-cells.yaml"));
     let claim = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}";
     let limited =
         "{accessModes: [ReadWriteOnce], storageClassName: limited, resources: {requests: {storage: 1000Mi}}}";

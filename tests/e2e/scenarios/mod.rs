@@ -220,6 +220,7 @@ pub const SCENARIOS: &[Scenario] = &[
     ),
     long!(proposal::postgresql_15_of_an_official_image_runs, "The official image of PostgreSQL 15"),
     long!(proposal::postgresql_17_of_an_official_image_runs, "The official image of PostgreSQL 17"),
+    long!(proposal::postgresql_18_of_an_official_image_runs, "The official image of PostgreSQL 18"),
     long!(imports::a_dump_is_imported, "A dump of a plain PostgreSQL is imported"),
     long!(
         imports::a_plain_postgresql_moves_under_pgbench,

@@ -64,6 +64,10 @@ pub async fn postgresql_17_of_an_official_image_runs(bench: &mut Bench) -> anyho
     an_official_image_runs(bench, 17, Image::postgres_17).await
 }
 
+pub async fn postgresql_18_of_an_official_image_runs(bench: &mut Bench) -> anyhow::Result<()> {
+    an_official_image_runs(bench, 18, Image::postgres_18).await
+}
+
 /// The sample with two cells, but with the official image of PostgreSQL instead of the one that contains pgctld.
 async fn an_official_image_runs(
     bench: &mut Bench,
@@ -80,6 +84,7 @@ async fn an_official_image_runs(
     let cluster = Cluster::online(&bench.node, &bench.report, manifest).await?;
     let version = version(&cluster).await?;
     ensure!(version.contains(&format!(" {major}.")), "{version}");
+    knows_what_is_committed(&cluster).await?;
     Episode::begin(&cluster, &format!("PostgreSQL {major} of an official image"))
         .disrupting_none()
         .end(&cluster)

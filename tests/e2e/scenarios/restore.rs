@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 
 use super::backups::{ended, newest_backup, part, request, set_backup, until_only_backup};
 use super::failover::primary;
-use crate::bench::Bench;
+use crate::bench::{Bench, with_wanted_postgresql};
 use crate::buckets::{BUCKET, end_buckets, files, serve_buckets, write_keys};
 use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, Seen};
 use crate::metrics;
@@ -398,7 +398,7 @@ const TARGET: &str = "lsn: \"0/10\"";
 
 /// A cluster whose database is restored to a target of the source.
 pub fn manifest(cluster: &'static str, target: &str) -> Manifest {
-    let text = include_str!("../restored.yaml").replace("restored", cluster);
+    let text = with_wanted_postgresql(include_str!("../restored.yaml")).replace("restored", cluster);
     Manifest {
         file: "restored.yaml",
         namespace: NAMESPACE,

@@ -171,7 +171,7 @@ pub const CREATED: &[Warned] = &[
     (
         "W03",
         |c| *images(c) = json!({"postgres": "example.com/postgres:14.9"}),
-        "image \"example.com/postgres:14.9\" is PostgreSQL 14; Multigres needs 15 to 17 (\"short\")",
+        "image \"example.com/postgres:14.9\" is PostgreSQL 14; Multigres needs 15 to 18 (\"short\")",
         |c| *images(c) = json!({"postgres": "example.com/postgres:15.3"}),
     ),
     (

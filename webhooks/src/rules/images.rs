@@ -20,7 +20,7 @@ pub(super) use program::Program;
 pub(super) use reference::Reference;
 
 /// The supported major versions of PostgreSQL.
-const POSTGRES_MAJORS: RangeInclusive<u32> = 15..=17;
+const POSTGRES_MAJORS: RangeInclusive<u32> = 15..=18;
 
 rule!(
     /// An image is a reference that container runtimes accept.
@@ -286,7 +286,7 @@ mod tests {
                 (vec![edit("", "/spec/databases/images", json!({"postgres": "postgres:17.1"}))], &[]),
                 (
                     vec![edit("", "/spec/databases/images", json!({"postgres": "postgres:14.9"}))],
-                    &["image \"postgres:14.9\" is PostgreSQL 14; Multigres needs 15 to 17 (\"short\")"],
+                    &["image \"postgres:14.9\" is PostgreSQL 14; Multigres needs 15 to 18 (\"short\")"],
                 ),
                 (etcd("quay.io/coreos/etcd:v3.5.17"), &[]),
                 (

@@ -258,7 +258,7 @@ mod tests {
             let parameters = shards(&cluster).next().unwrap().spec.parameters;
             assert!(!parameters.is_empty());
             for (name, value) in &parameters {
-                for major in [15, 16, 17] {
+                for major in [15, 16, 17, 18] {
                     let problem = Server::of(Some(major)).parameter(name).unwrap().problem(value);
                     assert_eq!(problem, None, "{name} = {value} for {amount}");
                 }

@@ -54,6 +54,15 @@ pub const POSTGRES_15_UPDATED: Debian = Debian { updates: "bookworm-security", .
 /// PostgreSQL 17 of Debian 13, with the directories of the official images.
 pub const POSTGRES_17: Debian = Debian { suite: "trixie", packages: "postgresql-17,locales", ..POSTGRES_15 };
 
+/// PostgreSQL 18, which only the unstable Debian has.
+pub const POSTGRES_18: Debian = Debian {
+    suite: "sid",
+    packages: "postgresql-18,locales",
+    // There, this group has the id that PostgreSQL's gets.
+    setup: concat!("groupdel lpadmin\n", include_str!("official.sh")),
+    ..POSTGRES_15
+};
+
 /// An image layer.
 pub struct Layer {
     /// The uncompressed tar archive.

@@ -126,6 +126,11 @@ impl Image {
         Self::postgres(&layer::POSTGRES_17, "17", tag)
     }
 
+    /// PostgreSQL 18 of the unstable Debian, like [`Self::postgres_17`].
+    pub fn postgres_18(tag: &str) -> Self {
+        Self::postgres(&layer::POSTGRES_18, "18", tag)
+    }
+
     fn postgres(base: &'static Debian, major: &str, tag: &str) -> Self {
         let image = Self::new("postgres", []).named(&format!("docker.io/library/postgres:{tag}"));
         image.on_debian(base, "").like_official(major)

@@ -15,7 +15,7 @@ const BASE_OF_DEFAULT: &str = "postgres:17.7";
 /// Releases of Debian.
 const RELEASES: [&str; 5] = ["buster", "bullseye", "bookworm", "trixie", "forky"];
 /// For each major version, the first minor ones whose official image is based on bookworm and on trixie.
-const OFFICIAL_RELEASES: [(u32, u32, u32); 3] = [(15, 3, 14), (16, 0, 10), (17, 0, 6)];
+const OFFICIAL_RELEASES: [(u32, u32, u32); 4] = [(15, 3, 14), (16, 0, 10), (17, 0, 6), (18, 0, 0)];
 /// Parts of the names of images that are not based on Debian.
 const OTHER_SYSTEMS: [&str; 4] = ["alpine", "ubi8", "ubi9", "chainguard/"];
 

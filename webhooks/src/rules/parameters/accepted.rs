@@ -67,6 +67,7 @@ const BY_POSTGRES: &[(&str, Accepted)] = &[
 const BY_MULTIGRES: &[(&str, &[(&str, Accepted)])] = &[
     ("the pods ask for no huge pages", &[("huge_pages", OneOf(&["off", "try"]))]),
     ("containers have a stack of 8 MiB", &[("max_stack_depth", AtMost(7680.0))]),
+    ("container runtimes forbid io_uring", &[("io_method", OneOf(&["sync", "worker"]))]),
     ("not every volume supports it", &[("debug_io_direct", OneOf(&[""]))]),
     ("the libraries of the image would not be found", &[("dynamic_library_path", OneOf(&["$libdir"]))]),
     (
@@ -242,7 +243,7 @@ mod tests {
     fn accepted_values_belong_to_existing_parameters() {
         for (name, _) in BY_POSTGRES.iter().chain(BY_MULTIGRES.iter().flat_map(|(_, table)| *table)) {
             assert!(
-                [16, 17].iter().any(|major| Server::of(Some(*major)).parameter(name).is_some()),
+                [16, 17, 18].iter().any(|major| Server::of(Some(*major)).parameter(name).is_some()),
                 "{name}"
             );
         }

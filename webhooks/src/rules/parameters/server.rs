@@ -1,6 +1,6 @@
 //! Parameters and libraries that servers of each major version of PostgreSQL know.
 //!
-//! `make e2e ONLY=parameters,proposal UPDATE=1` writes the files for 15 and 17 from real servers. That for 16 and that
+//! `make e2e ONLY=parameters,proposal UPDATE=1` writes the files for 15, 17 and 18 from real servers. That for 16 and that
 //! of the extensions have the same columns of `pg_settings`: the name, the type, the context, the unit, the bounds, and
 //! the options. `tests/differential/` gives all of them to real servers.
 
@@ -21,11 +21,15 @@ const LATER: [(&str, u32, u32); 4] = [
 /// The only parameter of an extension that 15 lacks.
 const NOT_IN_15: &str = "auto_explain.log_parameter_max_length";
 
-static SERVERS: Lazy<[Server; 3]> = Lazy::new(|| {
+/// The major version of the default image.
+const DEFAULT_MAJOR: u32 = 17;
+
+static SERVERS: Lazy<[Server; 4]> = Lazy::new(|| {
     [
         Server::read(15, include_str!("15.tsv")),
         Server::read(16, include_str!("16.tsv")),
         Server::read(17, include_str!("17.tsv")),
+        Server::read(18, include_str!("18.tsv")),
     ]
 });
 
@@ -43,10 +47,11 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// The server of a major version. The newest one if that is unknown.
+    /// The server of a major version. That of the default image if the version is unknown, and the newest one if it is
+    /// not supported.
     pub fn of(major: Option<u32>) -> &'static Self {
         let [.., newest] = &*SERVERS;
-        SERVERS.iter().find(|server| Some(server.major) == major).unwrap_or(newest)
+        SERVERS.iter().find(|server| server.major == major.unwrap_or(DEFAULT_MAJOR)).unwrap_or(newest)
     }
 
     fn read(major: u32, file: &'static str) -> Self {
@@ -96,7 +101,7 @@ mod tests {
 
     #[test]
     fn every_supported_version_has_parameters() {
-        for (major, expected) in [(Some(15), 15), (Some(16), 16), (Some(17), 17), (None, 17), (Some(99), 17)]
+        for (major, expected) in [(Some(15), 15), (Some(16), 16), (Some(17), 17), (None, 17), (Some(99), 18)]
         {
             let server = Server::of(major);
             assert_eq!(server.major, expected);
