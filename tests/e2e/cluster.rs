@@ -199,7 +199,9 @@ impl Cluster {
 
     /// Runs a command in the container of PostgreSQL.
     pub async fn exec(&self, pod: &str, command: &[&str]) -> anyhow::Result<String> {
-        self.kubectl(&[&["exec", pod, "-c", "pgctld", "--"], command].concat()).await
+        // An official image gets pgBackRest in this directory.
+        let on_path = ["sh", "-c", r#"PATH=$PATH:/multigres/bin exec "$@""#, "sh"];
+        self.kubectl(&[&["exec", pod, "-c", "pgctld", "--"][..], &on_path, command].concat()).await
     }
 
     /// Runs a script in the container of PostgreSQL.

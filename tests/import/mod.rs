@@ -102,6 +102,8 @@ async fn the_check_reports_all_problems_before_anything_is_copied() {
 #[tokio::test]
 async fn a_cutover_under_writes_loses_none() {
     let Some(ends) = Ends::start("Logical").await else { return };
+    // Connections through a socket do not read it.
+    ends.set_key("ca.crt", "two\nlines");
     let has_ended = AtomicBool::new(false);
     let acknowledged: Vec<String> = thread::scope(|scope| {
         let write = || {
@@ -110,6 +112,7 @@ async fn a_cutover_under_writes_loses_none() {
         let writers = [scope.spawn(write), scope.spawn(write)];
         let moved = scope.spawn(|| {
             follow(&ends);
+            assert_eq!(fs::read_to_string(ends.file("memory/source.crt")).unwrap(), "two\nlines\n");
             // A new primary has no password for the source.
             fs::remove_file(ends.file("memory/source.pgpass")).unwrap();
             ends.at_source("select pg_terminate_backend(active_pid) from pg_replication_slots");
@@ -146,6 +149,19 @@ async fn a_cutover_under_writes_loses_none() {
     )
     .unwrap();
     order(&ends).unwrap();
+}
+
+#[tokio::test]
+async fn text_is_converted_to_the_encoding_of_the_copy() {
+    let Some(mut ends) = Ends::start("Logical").await else { return };
+    let recreate =
+        ["-c", "drop database users_db", "-c", "create database users_db encoding LATIN1 template template0"];
+    psql(&ends.target, "postgres", "postgres", &recreate).unwrap();
+    ends.shard.spec.import_from.as_mut().unwrap().convert = Some(true);
+    follow(&ends);
+    ends.at_source("insert into events values (0, 'é')");
+    ends.run(Task::Cutover).unwrap();
+    assert_eq!(ends.at_target(r#"select text, note from "Odd Names"."a|b'c", events where id = 0"#), "ü|é");
 }
 
 #[tokio::test]

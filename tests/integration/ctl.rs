@@ -209,6 +209,30 @@ async fn the_restore_command_writes_a_manifest() {
 }
 
 #[tokio::test]
+async fn the_upgrade_command_writes_a_manifest() {
+    let namespace = small("ctl-upgrade").await;
+    let person = Person::of(&namespace);
+    let upgrade = ["upgrade", "small", "--image", "example.com/pgctld:18.1"];
+    let output = person.must(&upgrade);
+    for part in ["/small-pg18 would be created", "run: kubectl create --save-config -f small-pg18.yaml"] {
+        assert!(output.contains(part), "{part:?} is not in {output}");
+    }
+    assert_eq!(namespace.get("multigrescluster", "small-pg18").await, None);
+
+    let file = person.plugin.directory().join("small-pg18.yaml");
+    namespace.must(&["create", "-f", file.to_str().unwrap()]).await;
+    let waits = |cluster: &Value| cluster["status"]["databases"]["app"]["import"]["step"] == "Waiting";
+    namespace.until("multigrescluster", "small-pg18", "waiting", waits).await;
+    let secrets = namespace.must(&["get", "secrets", "-o", "name"]).await;
+    assert!(
+        secrets.contains("small-app-connection") && !secrets.contains("pg18-app-connection"),
+        "{secrets}"
+    );
+    person.fails(&upgrade, "has begun; to continue it, add --yes");
+    person.fails(&[&upgrade[..], &["--to", "small"]].concat(), "name a new one with --to");
+}
+
+#[tokio::test]
 async fn an_interrupted_backup_command_leaves_the_backup_running() {
     let namespace = small("ctl-interrupt").await;
     let person = Person::of(&namespace);

@@ -40,8 +40,11 @@ select pg_catalog.format('create publication %I%s', :'slot', ' for table ' || pg
 from (:relations) it where relkind = 'r' \gexec
 SQL
     lend_login
-    # By default, a subscription confirms rows that no standby has. A failover would lose them.
     at_target --set=connection="$connection" <<'SQL'
+-- The first copy arrives in the encoding of the database, and is read in that of the superuser. The operator resets this later.
+select pg_catalog.format('alter role postgres in database %I set client_encoding = %L',
+    pg_catalog.current_database(), pg_catalog.getdatabaseencoding()) \gexec
+-- By default, a subscription confirms rows that no standby has. A failover would lose them.
 create subscription :"slot" connection :'connection' publication :"slot" with (synchronous_commit = on);
 SQL
     note '"stage": "Syncing"'

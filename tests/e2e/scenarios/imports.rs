@@ -81,7 +81,8 @@ impl Target<'_> {
                 let [step, message] =
                     ["step", "message"].map(|field| import[field].as_str().unwrap_or_default());
                 ensure!(
-                    !has_secrets || ["CuttingOver", "Stopping", "BackingUp", "Done"].contains(&step),
+                    !has_secrets
+                        || ["CuttingOver", "Stopping", "BackingUp", "Done", "Abandoned"].contains(&step),
                     "Secrets at {status}"
                 );
                 if message != last {
@@ -234,6 +235,29 @@ pub async fn a_plain_postgresql_moves_under_pgbench(bench: &mut Bench) -> anyhow
         target.sql(&target.primary().await?, "select count(*) from pgbench_history").await?.parse()?;
     ensure!(kept >= acknowledged + 20, "{kept} transactions are kept: {output}");
     target.has_the_data_of("plain").await?;
+    bench.discard_cluster().await
+}
+
+/// The copy has another encoding than its source.
+pub async fn an_abandoned_import_leaves_no_slot(bench: &mut Bench) -> anyhow::Result<()> {
+    bench.discard_cluster().await?;
+    let target = plain_source(bench, "1").await?;
+    target.sql("plain", "update pgbench_branches set filler = chr(252)").await?;
+    let mut fields = json!({
+        "importFrom": {"secretRef": {"name": "plain"}, "method": "Logical", "convert": true},
+        "initdb": {"encoding": "LATIN1", "locale": "C"}, "roles": [{"name": "app", "access": "readWrite"}],
+    });
+    target.apply(&fields).await?;
+    target.reach("Following").await?;
+    fields["importFrom"] = Value::Null;
+    target.apply(&fields).await?;
+    target.reach("Abandoned").await?;
+    target.first_write().await?;
+    let traces = "select (select count(*) from pg_replication_slots), (select count(*) from pg_publication)";
+    ensure!(target.sql("plain", traces).await? == "0|0", "the source has a slot or a publication");
+    let stored = "select convert_to(trim(filler), current_setting('server_encoding')) from pgbench_branches";
+    let stored = target.sql(&target.primary().await?, stored).await?;
+    ensure!(stored == r"\xfc", "the text is stored as {stored}");
     bench.discard_cluster().await
 }
 

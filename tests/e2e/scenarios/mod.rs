@@ -226,6 +226,7 @@ pub const SCENARIOS: &[Scenario] = &[
         imports::a_plain_postgresql_moves_under_pgbench,
         "A plain PostgreSQL is followed until the cutover"
     ),
+    long!(imports::an_abandoned_import_leaves_no_slot, "An import is given up"),
     long!(imports::postgresql_15_is_upgraded_to_17, "A database is upgraded from PostgreSQL 15 to 17"),
     long!(parameters::parameters_reach_every_instance, "Parameters of PostgreSQL change"),
     long!(sizing::automatic_sizing_is_measured, "pgbench with and without automatic sizing"),
