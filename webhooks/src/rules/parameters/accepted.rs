@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use multigres_crds::schedule;
 
 use super::lists::{libraries, names};
-use Accepted::{AtLeast, AtMost, Between, ListOf, MultipleOf, OneOf, Text, Words, ZeroOrAtLeast};
+use Accepted::{AtLeast, AtMost, Between, ListOf, MultipleOf, NotZero, OneOf, Text, Words, ZeroOrAtLeast};
 
 /// Values that a parameter accepts. Numbers are in its unit.
 pub(super) enum Accepted {
@@ -22,6 +22,7 @@ pub(super) enum Accepted {
     Between(f64, f64),
     ZeroOrAtLeast(f64),
     MultipleOf(f64),
+    NotZero,
 }
 
 const LIBRARIES: Accepted =
@@ -39,8 +40,10 @@ const BY_POSTGRES: &[(&str, Accepted)] = &[
     ("bonjour", OneOf(&["off"])),
     ("commit_timestamp_buffers", MultipleOf(16.0)),
     ("createrole_self_grant", ListOf(&["inherit", "set"])),
+    ("io_max_concurrency", NotZero),
     ("lc_messages", Text(|value| !value.is_empty(), "is not a locale", "C")),
     ("local_preload_libraries", LIBRARIES),
+    ("log_connections", Text(are_stages_of_logins, "is not a list of stages", "receipt, authorization")),
     ("log_destination", ListOf(&["csvlog", "jsonlog", "stderr", "syslog"])),
     // Two segments of WAL.
     ("max_wal_size", AtLeast(32.0)),
@@ -208,6 +211,16 @@ pub(super) fn is_utf8(encoding: &str) -> bool {
 
 fn is_unicode(encoding: &str) -> bool {
     is_utf8(encoding) || encoding.eq_ignore_ascii_case("unicode")
+}
+
+/// Since PostgreSQL 18, `log_connections` is either a list, or a Boolean that is written in full.
+fn are_stages_of_logins(value: &str) -> bool {
+    names(value).is_some_and(|words| match &words[..] {
+        [word] if is_among("on off true false yes no 1 0", word) => true,
+        words => words
+            .iter()
+            .all(|word| is_among("all authentication authorization receipt setup_durations", word)),
+    })
 }
 
 fn are_functions(value: &str) -> bool {

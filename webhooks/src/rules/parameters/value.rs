@@ -173,6 +173,7 @@ impl Parameter {
             (Accepted::MultipleOf(step), Setting::Number(amount)) if amount % step > 0.0 => {
                 ("is not a whole number of banks", format!("a multiple of {}", written(*step)))
             }
+            (Accepted::NotZero, Setting::Number(0.0)) => ("is zero", "-1 or at least 1".to_owned()),
             (Accepted::OneOf(options), Setting::Text(text)) if !options.contains(&text) => {
                 no_option(options.iter().copied())
             }
@@ -232,6 +233,22 @@ mod tests {
                 found.starts_with(expected) && found.is_empty() == expected.is_empty(),
                 "{name} = {value}: {found}"
             );
+        }
+    }
+
+    #[test]
+    fn postgresql_18_has_its_own_values() {
+        for (major, name, value, is_accepted) in [
+            (17, "log_connections", "of", true),
+            (18, "log_connections", "of", false),
+            (18, "log_connections", "ON", true),
+            (18, "log_connections", "receipt, setup_durations", true),
+            (18, "log_connections", "on, receipt", false),
+            (18, "io_max_concurrency", "-1", true),
+            (18, "io_max_concurrency", "0.5", false),
+        ] {
+            let problem = Server::of(Some(major)).parameter(name).unwrap().problem(value);
+            assert_eq!(problem.is_none(), is_accepted, "{major}: {name} = {value}");
         }
     }
 
