@@ -12,6 +12,7 @@ use multigres_planner::import::{Found, Record, STATE, Task};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, from_value, json};
 use tempfile::TempDir;
+use tokio_postgres::{Client, Config, NoTls};
 
 use crate::postgres::{Running, Server};
 
@@ -19,10 +20,13 @@ pub const PASSWORD: &str = r"se:cr\et'1";
 pub const SOURCE: &str = "the shop";
 const TARGET: &str = "users_db";
 /// Only the users of an import need a password.
-const ACCESS: &str = "local all mover,multigres_import scram-sha-256\nlocal all all trust\n";
+const ACCESS: &str = "local all mover,multigres_import scram-sha-256\nlocal all all trust\nhostssl all mover 127.0.0.0/8 scram-sha-256\n";
+const TARGET_SETTINGS: &str =
+    "log_statement = all\nwal_retrieve_retry_interval = 200\ntimezone = 'Asia/Tokyo'";
 
 pub struct Ends {
-    _running: [Running; 2],
+    /// The processes of the source and the target.
+    running: [Option<Running>; 2],
     pub source: Server,
     pub target: Server,
     pub shard: MultiShard,
@@ -42,7 +46,12 @@ impl Drop for Job {
 impl Ends {
     /// PostgreSQL 15 with an application's database, and an empty 17. None on a machine without `micromamba`.
     pub async fn start(method: &str) -> Option<Self> {
-        let Some((source, target)) = Server::new("15.18").zip(Server::new("17.10")) else {
+        Self::start_from("15.18", method).await
+    }
+
+    /// The same with another version of the source.
+    pub async fn start_from(version: &'static str, method: &str) -> Option<Self> {
+        let Some((source, target)) = Server::new(version).zip(Server::new("17.10")) else {
             testbed::report("import: not run against PostgreSQL, which is installed with micromamba");
             return None;
         };
@@ -50,10 +59,7 @@ impl Ends {
             fs::write(server.file("pg_hba.conf"), ACCESS).unwrap();
             server.start(settings).await.unwrap().0
         };
-        let running = [
-            start(&source, "").await,
-            start(&target, "log_statement = all\nwal_retrieve_retry_interval = 200").await,
-        ];
+        let running = [start(&source, "").await, start(&target, TARGET_SETTINGS).await];
         psql(
             &source,
             "postgres",
@@ -67,7 +73,13 @@ impl Ends {
         shard.spec.import_from = from_value(json!({"method": method, "secretRef": {"name": "old"}})).unwrap();
         let roles = json!([{"name": "app", "access": "readWrite"}]);
         shard.spec.database_record.as_mut().unwrap().roles = from_value(roles).unwrap();
-        let ends = Self { _running: running, source, target, shard, directory: tempfile::tempdir().unwrap() };
+        let ends = Self {
+            running: running.map(Some),
+            source,
+            target,
+            shard,
+            directory: tempfile::tempdir().unwrap(),
+        };
         for directory in ["secrets/source", "secrets/multigres", "memory"] {
             fs::create_dir_all(ends.file(directory)).unwrap();
         }
@@ -78,6 +90,45 @@ impl Ends {
             ends.set_key(key, value);
         }
         Some(ends)
+    }
+
+    pub async fn restart_source(&mut self, settings: &str) {
+        self.running[0] = None;
+        self.running[0] = Some(self.source.start(settings).await.unwrap().0);
+    }
+
+    /// Moves the target to a new timeline, and removes the files that a new primary would lack.
+    pub async fn fail_over(&mut self) {
+        self.running[1] = None;
+        fs::write(self.target.file("standby.signal"), "").unwrap();
+        fs::remove_file(self.file("memory/source.pgpass")).unwrap();
+        self.running[1] = Some(self.target.start(TARGET_SETTINGS).await.unwrap().0);
+        assert_eq!(self.at_target("select pg_promote()"), "t");
+    }
+
+    /// Runs a statement in the target, whose locks last as long as the result.
+    pub async fn hold(&self, statement: &str) -> Client {
+        let mut config = Config::new();
+        let (client, connection) = config
+            .host_path(self.target.host())
+            .user("postgres")
+            .dbname(TARGET)
+            .connect(NoTls)
+            .await
+            .unwrap();
+        tokio::spawn(connection);
+        client.batch_execute(&format!("begin; {statement}")).await.unwrap();
+        client
+    }
+
+    /// Starts a task, and waits until it has begun a step or has passed it.
+    pub fn spawn_until(&self, task: Task, step: &str) -> Job {
+        let (earlier, mut job) = (self.log().len(), self.spawn(task));
+        let has_begun = |step| self.log()[earlier..].contains(&format!(": {step}\n"));
+        self.until(step, || {
+            has_begun(step) || has_begun("follow the source") || job.0.try_wait().unwrap().is_some()
+        });
+        job
     }
 
     pub fn file(&self, name: &str) -> PathBuf {
@@ -121,9 +172,12 @@ impl Ends {
         Job(command.process_group(0).spawn().unwrap())
     }
 
-    /// Runs a task to its end. Fails with the exit code and the termination message.
     pub fn run(&self, task: Task) -> Result<(), (i32, String)> {
-        let mut job = self.spawn(task);
+        self.finish(self.spawn(task))
+    }
+
+    /// Waits for the end of a Job. Fails with the exit code and the termination message.
+    pub fn finish(&self, mut job: Job) -> Result<(), (i32, String)> {
         self.until("the Job ends", || job.0.try_wait().unwrap().is_some());
         match job.0.wait().unwrap().code().unwrap() {
             0 => Ok(()),
@@ -140,12 +194,12 @@ impl Ends {
                 self.log(),
                 self.record()
             );
-            std::thread::sleep(Duration::from_millis(200));
+            std::thread::sleep(Duration::from_millis(50));
         }
     }
 
     pub fn log(&self) -> String {
-        fs::read_to_string(self.file("log")).unwrap()
+        fs::read_to_string(self.file("log")).unwrap_or_default()
     }
 
     /// The record, as the operator reads it.
@@ -170,7 +224,7 @@ impl Ends {
             "(select last_value, is_called from orders_id_seq)",
         ] {
             let digest = format!(
-                "select count(*), md5(string_agg(it::text, '' order by it::text)) from {relation} it"
+                "set time zone 0; select count(*), md5(string_agg(it::text, '' order by it::text)) from {relation} it"
             );
             assert_eq!(self.at_source(&digest), self.at_target(&digest), "{relation}");
         }

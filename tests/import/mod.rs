@@ -2,9 +2,12 @@
 
 mod ends;
 
+use std::os::unix::fs::PermissionsExt;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, SystemTime};
 use std::{fs, iter, thread};
 
+use multigres_certs::Authority;
 use multigres_planner::import::{Stage, Task, end};
 
 use self::ends::{Ends, PASSWORD, SOURCE, psql};
@@ -76,6 +79,7 @@ async fn the_check_reports_all_problems_before_anything_is_copied() {
         revoke pg_signal_backend from mover; create function low(int) returns int language internal as 'int4abs';
         update pg_database set datcollate = 'POSIX' where datname = current_database()",
     );
+    ends.restart_source("wal_level = replica").await;
     ends.shard.spec.pools[0].data_volume_claim_template.resources.requests.storage = Some("1Mi".into());
     let (code, words) = ends.run(Task::Copy).unwrap_err();
     assert_eq!(code, REFUSED, "{words}");
@@ -85,6 +89,7 @@ async fn the_check_reports_all_problems_before_anything_is_copied() {
         "replicated for public.keyless;",
         "No WAL is written for public.fleeting;",
         "Large objects",
+        "wal_level is not logical",
         "lacks the extensions adminpack;",
         "name the roles mover;",
         "give the user REPLICATION",
@@ -102,8 +107,6 @@ async fn the_check_reports_all_problems_before_anything_is_copied() {
 #[tokio::test]
 async fn a_cutover_under_writes_loses_none() {
     let Some(ends) = Ends::start("Logical").await else { return };
-    // Connections through a socket do not read it.
-    ends.set_key("ca.crt", "two\nlines");
     let has_ended = AtomicBool::new(false);
     let acknowledged: Vec<String> = thread::scope(|scope| {
         let write = || {
@@ -112,7 +115,6 @@ async fn a_cutover_under_writes_loses_none() {
         let writers = [scope.spawn(write), scope.spawn(write)];
         let moved = scope.spawn(|| {
             follow(&ends);
-            assert_eq!(fs::read_to_string(ends.file("memory/source.crt")).unwrap(), "two\nlines\n");
             // A new primary has no password for the source.
             fs::remove_file(ends.file("memory/source.pgpass")).unwrap();
             ends.at_source("select pg_terminate_backend(active_pid) from pg_replication_slots");
@@ -149,6 +151,75 @@ async fn a_cutover_under_writes_loses_none() {
     )
     .unwrap();
     order(&ends).unwrap();
+}
+
+#[tokio::test]
+async fn the_oldest_source_is_imported_by_a_job_that_dies_in_every_step() {
+    let Some(ends) = Ends::start_from("12.3", "Logical").await else { return };
+    let copy =
+        ["check the source", "prepare the database", "dump the schema", "restore the schema", "subscribe"];
+    for step in copy {
+        drop(ends.spawn_until(Task::Copy, step));
+        order(&ends).unwrap();
+    }
+    follow(&ends);
+    let cutover = include_str!("../../src/build/import/cutover.sh").split("run '").skip(1);
+    for step in cutover.map(|rest| rest.split_once('\'').unwrap().0).chain(["remove the subscription"]) {
+        drop(ends.spawn_until(Task::Cutover, step));
+        // The copy must have this order too, unless the fence refuses it.
+        let _ = order(&ends);
+    }
+    ends.run(Task::Cutover).unwrap();
+    assert!(is_at(&ends, Stage::Imported) && order(&ends).is_err());
+    assert_eq!(ends.at_source(TRACES), "0");
+    ends.assert_equal_data();
+}
+
+#[tokio::test]
+async fn after_a_failover_the_cutover_finds_a_skipped_update() {
+    let Some(mut ends) = Ends::start("Logical").await else { return };
+    let first_copy = ends.spawn_until(Task::Copy, "follow the source");
+    ends.until("the subscription runs", || ends.record().unwrap().lag_bytes.is_some());
+    ends.fail_over().await;
+    ends.until("the copy follows", || is_at(&ends, Stage::Following));
+    drop(first_copy);
+    ends.at_target("update events set note = note || '.' where id = 7");
+    let (code, words) = ends.run(Task::Cutover).unwrap_err();
+    assert!(code == REFUSED && words.contains("than in the source: public.events_all."), "{words}");
+
+    ends.at_source("update events set note = 'new' where id = 7");
+    // This keeps the cutover in its last steps, behind the fence.
+    let holder = ends.hold("alter sequence orders_id_seq cache 1").await;
+    let cutover = ends.spawn_until(Task::Cutover, "set the sequences");
+    assert!(order(&ends).is_err());
+    ends.fail_over().await;
+    drop(holder);
+    assert!(ends.finish(cutover).is_err());
+    order(&ends).unwrap();
+    ends.run(Task::Cutover).unwrap();
+    ends.assert_equal_data();
+}
+
+#[tokio::test]
+async fn a_source_must_have_a_certificate_of_its_ca() {
+    let Some(mut ends) = Ends::start("Logical").await else { return };
+    let now = SystemTime::now();
+    let [own, other] = [(); 2].map(|()| Authority::generate(now, Duration::from_hours(24)).unwrap());
+    let server = own.issue(&["127.41.0.1".try_into().unwrap()], now).unwrap();
+    fs::write(ends.source.file("server.crt"), server.certificate_pem()).unwrap();
+    fs::write(ends.source.file("server.key"), server.key_pem()).unwrap();
+    fs::set_permissions(ends.source.file("server.key"), fs::Permissions::from_mode(0o600)).unwrap();
+    // No other test uses this address.
+    ends.restart_source("ssl = on\nlisten_addresses = '127.41.0.1'").await;
+    ends.set_key("host", "127.41.0.1");
+    ends.set_key("ca.crt", other.credentials().certificate_pem());
+    let (_, words) = ends.run(Task::Copy).unwrap_err();
+    assert!(words.contains("certificate verify failed"), "{words}");
+
+    ends.set_key("ca.crt", own.credentials().certificate_pem());
+    follow(&ends);
+    ends.run(Task::Cutover).unwrap();
+    ends.assert_equal_data();
 }
 
 #[tokio::test]

@@ -1,3 +1,4 @@
+set password_encryption = 'scram-sha-256';
 create role mover login replication password 'se:cr\et''1' in role pg_signal_backend;
 create role app login;
 create database "the shop" owner mover;
@@ -5,7 +6,8 @@ create database "the shop" owner mover;
 create schema tools authorization mover;
 create extension hstore schema tools;
 set role mover;
-create table orders (id bigserial primary key, tags tools.hstore, twice bigint generated always as (id * 2) stored);
+create table orders (id bigserial primary key, tags tools.hstore, placed timestamptz default now(), share float8 default random(),
+    twice bigint generated always as (id * 2) stored);
 create schema "Odd Names";
 create table "Odd Names"."a|b'c" (text text);
 alter table "Odd Names"."a|b'c" replica identity full;

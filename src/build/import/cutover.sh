@@ -5,6 +5,11 @@
 # Query for the tables and sequences, with their columns.
 SHAPE="select name, pg_catalog.string_agg(attname || ' ' || pg_catalog.format_type(atttypid, atttypmod), ', ' order by attname)
     from (:relations) it join pg_catalog.pg_attribute on attrelid = it.oid and attnum > 0 and not attisdropped"
+# Query for an expression that sums up the contents of the table `it`, in any order and encoding.
+CHECKSUM="select pg_catalog.format('pg_catalog.sum((''x'' || pg_catalog.encode(pg_catalog.sha256(pg_catalog.convert_to('
+        'row(%s)::pg_catalog.text, ''UTF8'')), ''hex''))::pg_catalog.bit(64)::pg_catalog.int8)',
+        pg_catalog.string_agg(pg_catalog.quote_ident(attname), ', ' order by pg_catalog.convert_to(attname, 'UTF8')))
+    from pg_catalog.pg_attribute where attrelid = it.oid and attnum > 0 and not attisdropped and attgenerated = ''"
 
 # Succeeds if the copy gets, within $1 seconds, everything that the source has committed by now.
 catches_up() {
@@ -69,14 +74,18 @@ awaiting() {
     line "timeout 10 sh -c 'until [ -e $STATE/$1 ]; do sleep 0.02; done'"
 }
 
-# Counts the rows at the end $1, in a snapshot.
+# Counts the rows at the end $1, in a snapshot. Adds checksums if $has_failed_over is true.
 count_rows() {
     "at_$1" >"$STATE/$1.counts" <<SQL
 begin isolation level repeatable read read only;
 select 1 as one \\gset
 \\! touch $STATE/$1.flag
-select pg_catalog.format('select %L, pg_catalog.count(*) from only %s', name, name) from (:relations) it
-    where relkind = 'r' \\gexec
+-- Equal values must have the same text at both ends.
+set time zone 0; set datestyle = 'ISO'; set intervalstyle = 'postgres'; set extra_float_digits = 3;
+set bytea_output = 'hex'; set lc_monetary = 'C';
+select pg_catalog.format('select %L, pg_catalog.count(*), %s from only %s', name,
+    case when $has_failed_over then ($CHECKSUM) else 'null' end, name)
+from (:relations) it where relkind = 'r' \\gexec
 SQL
 }
 
@@ -108,13 +117,17 @@ SQL
     [ -e "$STATE/agreed.flag" ]
 }
 
+# A subscription that restarts confirms the commits of its primary, even if no standby has them. A failover then skips these
+# changes. Only checksums would show a skipped update, but they read every value, so they are used only after a failover.
 compare_rows() {
+    compared=$(timeline) subscribed=$(recorded timeline)
+    has_failed_over=$([ "$compared" = "$subscribed" ] && echo false || echo true)
     until snapshots_agree; do
         note '' 'The comparison waits for a moment without long transactions in the source.'
         sleep 10
         approach
     done
-    must_be_equal counts 'these tables have other numbers of rows than in the source'
+    must_be_equal counts 'these tables have other rows than in the source'
 }
 
 await_last_changes() {
@@ -135,6 +148,12 @@ from pg_catalog.json_to_recordset(('[' || pg_catalog.rtrim(:'found', ',') || ']'
 SQL
 }
 
+# Once this note has reached a standby, no failover skips a change.
+check_primary() {
+    note '"lagBytes": 0' "$(recorded remark)"
+    [ "$(timeline)" = "$compared" ] || fail 'the new database had a failover, so the source takes writes and the cutover starts again'
+}
+
 # The steps that can be undone.
 switch() {
     run 'open the fence' open_fence
@@ -143,12 +162,13 @@ switch() {
     run 'prepare the fence' build_fence
     run 'refresh materialized views' refresh_views
     run 'catch up' approach
-    run 'compare the numbers of rows' compare_rows
+    run 'compare the rows' compare_rows
     run 'catch up again' approach
     run 'fence the source' close_fence
     run 'wait for the last changes' await_last_changes
     run 'compare the schemas again' compare_schemas
     run 'set the sequences' set_sequences
+    run 'check the primary' check_primary
 }
 
 cut_over() {

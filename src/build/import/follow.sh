@@ -34,7 +34,7 @@ SQL
 
 subscribe() {
     slot=multigres_import_$(at_target --command='select system_identifier from pg_catalog.pg_control_system()')
-    note "\"slot\": \"$slot\""
+    note "\"slot\": \"$slot\", \"timeline\": \"$(timeline)\""
     at_source <<'SQL'
 select pg_catalog.format('create publication %I%s', :'slot', ' for table ' || pg_catalog.string_agg('only ' || name, ', '))
 from (:relations) it where relkind = 'r' \gexec

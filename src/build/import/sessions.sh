@@ -85,6 +85,11 @@ number() {
     tr -cd 0-9
 }
 
+# Prints the timeline of the target. Each new primary has another one.
+timeline() {
+    at_target --command='select pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8)'
+}
+
 # Prints a field of the record.
 recorded() {
     at_target --set=field="$1" <<'SQL'
