@@ -229,6 +229,8 @@ async fn the_upgrade_command_writes_a_manifest() {
         "{secrets}"
     );
     person.fails(&upgrade, "has begun; to continue it, add --yes");
+    let other_image = ["upgrade", "small", "--image", "example.com/pgctld:18.2", "--yes"];
+    person.fails(&other_image, "has another image; use --image example.com/pgctld:18.1,");
     person.fails(&[&upgrade[..], &["--to", "small"]].concat(), "name a new one with --to");
 }
 

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::{Context, bail, ensure};
 use kube::ResourceExt;
 use multigres_crds::labels::APPROVE;
-use multigres_crds::resolve::image_tag;
+use multigres_crds::resolve::{self, image_tag};
 use multigres_crds::v1alpha1::{
     DatabaseTemplateSpec, ImportFrom, ImportMethod, ImportStatus, ImportStep, MultigresCluster, STALLED,
     condition,
@@ -59,6 +59,15 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
     if let Some(mut new) = session.api::<MultigresCluster>().get_opt(&name).await.map_err(failed)? {
         let is_begun = import_of(&mut new, &database).is_some_and(|own| own.request() == from);
         ensure!(is_begun, "there is a cluster {} already; name a new one with --to", quote(&name));
+        let mut pools = resolve::shards(&new)
+            .filter(|shard| shard.spec.database == database)
+            .flat_map(|shard| shard.spec.pools);
+        if let Some(other) = pools.find(|pool| pool.postgres.image != args.image) {
+            let (name, image) = (quote(&name), other.postgres.image);
+            bail!(
+                "the upgrade to cluster {name} has another image; use --image {image}, or name a new cluster with --to"
+            );
+        }
         ensure!(args.yes, "the upgrade to cluster {} has begun; to continue it, add --yes", quote(&name));
     } else {
         let manifest = successor::manifest(&old, &database, &name, |spec| upgraded(spec, &args.image, from))?;
@@ -170,8 +179,6 @@ async fn reach(
 
 #[cfg(test)]
 mod tests {
-    use multigres_crds::resolve;
-
     use super::*;
 
     #[test]
