@@ -10,7 +10,7 @@ use multigres_crds::v1alpha1::{ImportFrom, ImportStatus, ImportStep, MultiShard,
 use multigres_planner::import::{self, Found, Next, Stage, Task};
 use multigres_planner::shard::ShardState;
 
-use self::report::Progress;
+use self::report::{Obstacle, Progress};
 pub use self::report::{condition, trouble};
 use super::{backups, job_message};
 use crate::build::import::Import;
@@ -65,9 +65,14 @@ pub async fn plan(
         return None;
     }
     let importer = Importer { shard, cx, name, job };
-    let Some(status) = importer.step(seen, wanted).await else {
-        wanted.kept.extend(["Job", "PersistentVolumeClaim", "NetworkPolicy"].map(|kind| importer.key(kind)));
-        return Some(report::waiting(before));
+    let status = match importer.step(seen, wanted).await {
+        Ok(status) => status,
+        Err(obstacle) => {
+            wanted
+                .kept
+                .extend(["Job", "PersistentVolumeClaim", "NetworkPolicy"].map(|kind| importer.key(kind)));
+            return Some(report::waiting(before, &obstacle));
+        }
     };
     if status.step.is_final() {
         cx.events.once(&shard.object_ref(&()), EventReason::ImportEnded, status.message.clone()).await;
@@ -88,16 +93,18 @@ impl Importer<'_> {
         ObjectKey::new(kind, self.shard.namespace_str(), &self.name)
     }
 
-    /// None while the database cannot be asked. Objects that this does not add to `wanted` are deleted.
-    async fn step(&self, seen: &ShardState, wanted: &mut Wanted) -> Option<ImportStatus> {
+    /// Objects that this does not add to `wanted` are deleted.
+    async fn step(&self, seen: &ShardState, wanted: &mut Wanted) -> Result<ImportStatus, Obstacle> {
         let Self { shard, cx, .. } = *self;
         if seen.roles.serving_writes != Truth::True {
-            return None;
+            return Err(Obstacle::Pods);
         }
         // This comes first, so that no pod changes the record after it is read.
         let is_idle = self.job.is_none() && self.has_no_pods().await;
-        let found = topology::execute(shard, cx, import::STATE.to_owned()).await.ok()??;
-        let found: Found = serde_json::from_str(&found).ok()?;
+        let found = self.execute(import::STATE.to_owned()).await?.ok_or(Obstacle::Pods)?;
+        let found: Found = serde_json::from_str(&found).map_err(|error| {
+            Obstacle::Sql(format!("the comment of role multigres_import is damaged: {error}"))
+        })?;
         let copied =
             found.record.as_ref().filter(|record| matches!(record.stage, Stage::Copied | Stage::Following));
         let is_backed_up = match copied.and_then(|record| record.copied) {
@@ -107,20 +114,28 @@ impl Importer<'_> {
         let from = shard.spec.import_from.as_deref();
         let progress = match import::next(from, &found, is_backed_up) {
             // A check must see the image that the spec asks for.
-            Next::Run(..) if found.record.is_none() && self.job.is_none() && seen.has_work() => return None,
+            Next::Run(..) if found.record.is_none() && self.job.is_none() && seen.has_work() => {
+                return Err(Obstacle::Pods);
+            }
             Next::Run(task, from) => self.run(task, from, is_idle, wanted).await,
             Next::AwaitBackup => Progress::AwaitsBackup,
             Next::End(_) if !is_idle => Progress::Stops,
             Next::End(stage) => {
                 if let Some(record) = &found.record {
-                    topology::execute(shard, cx, import::end(record, stage)).await.ok()?;
+                    self.execute(import::end(record, stage)).await?;
                 }
                 Progress::Ended(stage)
             }
             Next::Ended(stage) => Progress::Ended(stage),
             Next::Ignore => Progress::Ignored,
         };
-        Some(report::status(&self.name, &found, is_backed_up, progress))
+        Ok(report::status(&self.name, &found, is_backed_up, progress))
+    }
+
+    async fn execute(&self, statements: String) -> Result<Option<String>, Obstacle> {
+        topology::execute(self.shard, self.cx, statements)
+            .await
+            .map_err(|trouble| Obstacle::Sql(trouble.message))
     }
 
     /// Lets the Job of a task run. That of another task ends first.

@@ -22,13 +22,26 @@ pub enum Progress {
     Ignored,
 }
 
-/// The status while the database cannot be asked.
-pub fn waiting(before: Option<&ImportStatus>) -> ImportStatus {
+/// The reason why a pass takes no step.
+pub enum Obstacle {
+    /// The shard lacks a primary, or its first pods are being replaced.
+    Pods,
+    /// The record cannot be read or written, with this message.
+    Sql(String),
+}
+
+/// The status after a pass without a step.
+pub fn waiting(before: Option<&ImportStatus>, obstacle: &Obstacle) -> ImportStatus {
     // That message says how to lift the fence.
     if let Some(before) = before.filter(|before| before.step == ImportStep::CuttingOver) {
         return before.clone();
     }
-    let message = "The import waits until the new database has its pods and a primary.".to_owned();
+    let message = match obstacle {
+        Obstacle::Pods => "The import waits until the new database has its pods and a primary.".to_owned(),
+        Obstacle::Sql(why) => {
+            format!("The import waits for the new database: {}.", why.trim_end_matches('.'))
+        }
+    };
     ImportStatus { step: ImportStep::Waiting, message, ..before.cloned().unwrap_or_default() }
 }
 
@@ -145,6 +158,15 @@ mod tests {
     use serde_json::{from_value, json};
 
     use super::*;
+
+    #[test]
+    fn a_waiting_import_shows_the_error_unless_the_source_may_be_fenced() {
+        let error = Obstacle::Sql("disk full.".to_owned());
+        let at = |step| ImportStatus { step, message: "Lift it.".to_owned(), ..ImportStatus::default() };
+        let message = |step| waiting(Some(&at(step)), &error).message;
+        assert_eq!(message(ImportStep::Following), "The import waits for the new database: disk full.");
+        assert_eq!(message(ImportStep::CuttingOver), "Lift it.");
+    }
 
     #[test]
     fn a_shard_is_ready_only_after_its_import_and_stalled_only_by_a_failure() {
