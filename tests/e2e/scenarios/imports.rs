@@ -10,7 +10,7 @@ use testbed::{Image, Kubectl, Plugin};
 use tokio::time::{sleep, timeout};
 
 use super::plugin::run;
-use crate::bench::{Bench, OPERATOR, OPERATOR_NAMESPACE, two_cells};
+use crate::bench::{Bench, OPERATOR, OPERATOR_NAMESPACE, operator_is_scaled, two_cells};
 use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, create_namespace};
 use crate::report::Report;
 
@@ -30,6 +30,8 @@ struct Target<'a> {
     kubectl: Kubectl,
     report: &'a Report,
     name: &'a str,
+    /// If true, the operator is killed whenever the import is seen at another step.
+    kills_operator: bool,
 }
 
 impl Target<'_> {
@@ -72,7 +74,7 @@ impl Target<'_> {
 
     /// Waits for a step of the import, and returns its message. No client may have a Secret while the data is copied.
     async fn reach(&self, wanted: &str) -> anyhow::Result<String> {
-        let mut last = String::new();
+        let (mut last, mut last_step) = (String::new(), String::new());
         let reached = async {
             loop {
                 let has_secrets = self.labeled("secrets", "", "metadata.name").await?.contains("-connection");
@@ -91,6 +93,10 @@ impl Target<'_> {
                 }
                 if step == wanted {
                     return Ok(message.to_owned());
+                }
+                if self.kills_operator && step != last_step {
+                    self.kill_operator().await?;
+                    step.clone_into(&mut last_step);
                 }
                 sleep(Duration::from_secs(1)).await;
             }
@@ -116,12 +122,17 @@ impl Target<'_> {
         timeout(2 * PATIENCE, written).await.context("the role gets no Secret")?
     }
 
+    /// Ends all replicas of the operator.
+    async fn kill_operator(&self) -> anyhow::Result<()> {
+        self.report.note("The operator is killed.");
+        let delete = ["-n", OPERATOR_NAMESPACE, "delete", "pods", "--all", "--now", "--wait=false"];
+        self.kubectl.must(delete).await.map(drop)
+    }
+
     /// Ends the primary without a handover, and all replicas of the operator.
     async fn lose_primary_and_operator(&self) -> anyhow::Result<()> {
         let former = self.primary().await?;
-        self.kubectl
-            .must(["-n", OPERATOR_NAMESPACE, "delete", "pods", "--all", "--now", "--wait=false"])
-            .await?;
+        self.kill_operator().await?;
         self.kubectl(&["delete", "pod", &former, "--now"]).await?;
         let elected = async {
             while [former.as_str(), ""].contains(&self.primary().await?.as_str()) {
@@ -155,7 +166,8 @@ impl Target<'_> {
 async fn plain_source<'a>(bench: &'a Bench, scale: &str) -> anyhow::Result<Target<'a>> {
     let namespace = two_cells().namespace;
     create_namespace(&bench.node, namespace).await?;
-    let target = Target { kubectl: bench.node.kubectl(), report: &bench.report, name: "moved" };
+    let target =
+        Target { kubectl: bench.node.kubectl(), report: &bench.report, name: "moved", kills_operator: false };
     target
         .kubectl
         .must_with_stdin(["-n", namespace, "apply", "-f", "-"], include_str!("imports/plain.yaml"))
@@ -238,10 +250,10 @@ pub async fn a_plain_postgresql_moves_under_pgbench(bench: &mut Bench) -> anyhow
     bench.discard_cluster().await
 }
 
-/// The copy has another encoding than its source.
+/// The copy has another encoding than its source. The operator is killed at each step.
 pub async fn an_abandoned_import_leaves_no_slot(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
-    let target = plain_source(bench, "1").await?;
+    let target = Target { kills_operator: true, ..plain_source(bench, "1").await? };
     target.sql("plain", "update pgbench_branches set filler = chr(252)").await?;
     let mut fields = json!({
         "importFrom": {"secretRef": {"name": "plain"}, "method": "Logical", "convert": true},
@@ -249,6 +261,7 @@ pub async fn an_abandoned_import_leaves_no_slot(bench: &mut Bench) -> anyhow::Re
     });
     target.apply(&fields).await?;
     target.reach("Following").await?;
+    operator_is_scaled(&bench.node).await?;
     fields["importFrom"] = Value::Null;
     target.apply(&fields).await?;
     target.reach("Abandoned").await?;
@@ -261,7 +274,8 @@ pub async fn an_abandoned_import_leaves_no_slot(bench: &mut Bench) -> anyhow::Re
     bench.discard_cluster().await
 }
 
-/// The clusters have NetworkPolicies. The target loses its primary and the operator while it follows.
+/// The clusters have NetworkPolicies. The target loses its primary and the operator while it follows, and the operator
+/// again during the cutover.
 pub async fn postgresql_15_is_upgraded_to_17(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
     bench.node.load(vec![Image::postgres_15("15.5"), Image::postgres_17("17.5")]).await?;
@@ -273,7 +287,12 @@ pub async fn postgresql_15_is_upgraded_to_17(bench: &mut Bench) -> anyhow::Resul
         .replace("\nspec:\n", "\nspec:\n  networkPolicy: {enabled: true}\n");
     let old = Cluster::online(&bench.node, &bench.report, Manifest { text, ..sample }).await?;
     let source = old.see().await?.primary().context("there is no primary")?.to_owned();
-    let target = Target { kubectl: bench.node.kubectl(), report: &bench.report, name: "two-cells-pg17" };
+    let target = Target {
+        kubectl: bench.node.kubectl(),
+        report: &bench.report,
+        name: "two-cells-pg17",
+        kills_operator: false,
+    };
     target.shell(&source, &format!("pgbench -i -q -s 2; psql -c '{KEY}'")).await?;
     // The poolers keep their idle sessions, and so does this superuser. Its writes must fail nevertheless.
     let load = target.shell(&source, "pgbench -n -c 2 -R 15 -T 1500 2>&1 || true");
@@ -287,11 +306,16 @@ pub async fn postgresql_15_is_upgraded_to_17(bench: &mut Bench) -> anyhow::Resul
         target.reach("Following").await?;
         target.lose_primary_and_operator().await?;
         let command = [&command[..], &["--yes"]].concat();
-        tokio::try_join!(run(&old, &plugin, &command), target.first_write())
+        let interrupted = async {
+            target.reach("CuttingOver").await?;
+            target.kill_operator().await?;
+            target.first_write().await
+        };
+        tokio::try_join!(run(&old, &plugin, &command), interrupted)
     };
     let (_, (said, written)) = tokio::try_join!(load, upgrade)?;
     let outage = old.journal.outage().context("the old database still takes writes")?;
-    target.report.time("Without writes at the cutover", written - outage.from);
+    target.report.time("Without writes at a cutover that loses the operator", written - outage.from);
     old.journal.retire();
     ensure!(said.contains("To lift this fence"), "{said}");
 
