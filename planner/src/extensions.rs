@@ -16,7 +16,7 @@ pub struct Available {
     installed_version: Option<String>,
 }
 
-/// What an extension needs.
+/// The step that makes an extension match its spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Need {
     /// Another image.

@@ -24,7 +24,7 @@ pub struct Found {
     pub copied_tables: i64,
 }
 
-/// What the Job has written down.
+/// The Job's notes about an import.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Record {

@@ -52,14 +52,14 @@ impl Import<'_> {
 
     /// The claim for a dump, if there is one.
     pub fn claim(&self) -> Option<Manifest> {
-        let work = Work::of(self.shard, self.shard.spec.names().import(), RETRIES)?;
+        let work = self.work()?;
         (self.task == Task::Copy && !self.from.is_logical()).then(|| work.claim())
     }
 
     /// The Job. None if the shard has no pool.
     pub fn job(&self) -> Option<Manifest> {
         let spec = &self.shard.spec;
-        let mut work = Work::of(self.shard, spec.names().import(), RETRIES)?;
+        let mut work = self.work()?;
         work.labels = work.labels.with(REQUEST, &self.request());
         let secret = match (&self.from.secret_ref, self.source) {
             (Some(secret), _) => volume::secret(SOURCE, &secret.name),
@@ -89,8 +89,16 @@ impl Import<'_> {
 
     /// Lets the Job and the instances connect to a source whose cluster has NetworkPolicies.
     pub fn policy(&self, environment: &Environment) -> Option<Manifest> {
-        let work = Work::of(self.shard, self.shard.spec.names().import(), RETRIES)?;
-        network_policy::import_policy(work.metadata(), &self.source?.spec, &self.shard.spec, environment)
+        network_policy::import_policy(
+            self.work()?.metadata(),
+            &self.source?.spec,
+            &self.shard.spec,
+            environment,
+        )
+    }
+
+    fn work(&self) -> Option<Work<'_>> {
+        Work::of(self.shard, self.shard.spec.names().import(), RETRIES)
     }
 
     /// All variables of the script.

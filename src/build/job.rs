@@ -1,4 +1,4 @@
-//! What the Jobs of restores, drills and imports have in common.
+//! The common parts of the Jobs of restores, drills and imports.
 
 use k8s_openapi::api::batch::v1::{
     Job, JobSpec, PodFailurePolicy, PodFailurePolicyOnExitCodesRequirement,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::backup::Backup;
 use super::changes::ChangePolicy;
 use super::common::*;
-use super::databases::DatabasesSection;
+use super::databases::{DatabaseTemplate, DatabasesSection};
 use super::gateway::{GatewayService, GatewayTls};
 use super::pods::*;
 use super::primaries::Switchover;
@@ -194,6 +194,11 @@ pub struct PodMonitorSettings {
 }
 
 impl MultigresClusterSpec {
+    /// The database with a name.
+    pub fn database(&self, name: &str) -> Option<&DatabaseTemplate> {
+        self.databases.as_ref()?.templates.iter().find(|template| template.name == name)
+    }
+
     /// The settings of the PodMonitor, if there is to be one.
     pub fn pod_monitor(&self) -> Option<&PodMonitorSettings> {
         let settings = self.observability.as_ref()?.pod_monitor.as_ref()?;

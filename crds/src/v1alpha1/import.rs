@@ -76,7 +76,7 @@ pub struct ImportStatus {
     /// The current step. `Done`, `Abandoned` and `Ignored` are final.
     #[serde(default)]
     pub step: ImportStep,
-    /// What happens, or what a person must do.
+    /// The current work, or the action that a person must take.
     #[serde(default)]
     pub message: String,
     /// Number of tables in the source.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::names;
-use multigres_crds::v1alpha1::DurabilityPolicy;
+use multigres_crds::v1alpha1::{DurabilityPolicy, Truth};
 
 use super::{Backups, Handovers};
 use crate::roles::{Role, Roles};
@@ -227,6 +227,12 @@ impl ShardState {
     /// The pod with a name, unless it terminates.
     pub fn living(&self, name: &str) -> Option<&Pod> {
         self.pods.iter().find(|pod| pod.name == name && !pod.terminating)
+    }
+
+    /// The primary's pod, if it serves writes and the shard is not paused.
+    pub fn writable_primary(&self) -> Option<&Pod> {
+        let serves = self.roles.serving_writes == Truth::True && !self.is_paused;
+        self.living(self.roles.primary.as_deref()?).filter(|_| serves)
     }
 
     /// True if a voter is missing, or has just become ready and is not in the cohort yet. Kubernetes counts it as soon as it

@@ -21,11 +21,11 @@ pub struct Proposal<'a> {
     pub manifest: Value,
     /// File for the manifest. Default: the name of the cluster with `.yaml`.
     pub file: Option<&'a Path>,
-    /// What its creation does, for the advice.
+    /// The effect of its creation, for the advice.
     pub purpose: &'a str,
 }
 
-/// What has become of a proposal.
+/// The result of a proposal.
 pub enum Outcome {
     Refused,
     Shown,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use multigres_crds::v1alpha1::{Extension, MultiShard, Truth};
+use multigres_crds::v1alpha1::{Extension, MultiShard};
 use multigres_planner::extensions::{AVAILABLE, Available, Need, need};
 use multigres_planner::shard::ShardState;
 use multigres_planner::{Moment, Reason};
@@ -18,10 +18,17 @@ const CHECK_INTERVAL: Duration = Duration::from_mins(1);
 /// The last check.
 #[derive(Clone)]
 pub struct CheckedExtensions {
-    /// The spec, the uid of the primary's pod, and true if all pods were up to date.
-    of: (Vec<Extension>, String, bool),
+    of: Subject,
     at: Moment,
     trouble: Option<Trouble>,
+}
+
+/// The facts whose change makes a new check necessary.
+#[derive(Clone, PartialEq)]
+struct Subject {
+    extensions: Vec<Extension>,
+    primary_uid: String,
+    are_pods_current: bool,
 }
 
 /// Gives the primary the extensions of the spec. Returns the reason why one is not as the spec says.
@@ -30,12 +37,12 @@ pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opti
         return None;
     }
     let last = cx.shards.with(shard, |known| known.extensions.clone());
-    let serves = state.roles.serving_writes == Truth::True && !state.is_paused;
-    let Some(primary) = state.roles.primary.as_deref().and_then(|pod| state.living(pod)).filter(|_| serves)
-    else {
-        return last?.trouble;
+    let Some(primary) = state.writable_primary() else { return last?.trouble };
+    let of = Subject {
+        extensions: shard.spec.extensions.clone(),
+        primary_uid: primary.uid.clone(),
+        are_pods_current: !state.has_work(),
     };
-    let of = (shard.spec.extensions.clone(), primary.uid.clone(), !state.has_work());
     if let Some(last) = last.filter(|last| last.of == of && state.now.since(last.at) < CHECK_INTERVAL) {
         return last.trouble;
     }
@@ -47,13 +54,13 @@ pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opti
     };
     let mut problems = Vec::new();
     for extension in &shard.spec.extensions {
-        problems.extend(provide(shard, cx, extension, &available, of.2).await);
+        problems.extend(provide(shard, cx, extension, &available, of.are_pods_current).await);
     }
     // The new pods may have what the old ones lack.
     let trouble = (!problems.is_empty()).then(|| Trouble {
         reason: Reason::ExtensionUnavailable,
         message: problems.join(" "),
-        lasting: of.2,
+        lasting: of.are_pods_current,
     });
     let checked = CheckedExtensions { of, at: state.now, trouble: trouble.clone() };
     cx.shards.with(shard, |known| known.extensions = Some(checked));

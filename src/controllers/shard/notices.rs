@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use multigres_crds::v1alpha1::{COLLATION_CHANGED, MultiShard, PASSWORD_IS_HASH, Truth, VERSION_MISMATCH};
+use multigres_crds::v1alpha1::{COLLATION_CHANGED, MultiShard, PASSWORD_IS_HASH, VERSION_MISMATCH};
 use multigres_planner::logins::is_hash;
 use multigres_planner::shard::ShardState;
 use multigres_planner::{Moment, Reason};
@@ -57,9 +57,7 @@ fn hashed_password(role: &str) -> ConditionState {
 
 async fn collations(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<[Option<String>; 2]> {
     let last = cx.shards.with(shard, |known| known.collations.clone());
-    let serves =
-        state.roles.serving_writes == Truth::True && !state.is_paused && !state.handovers.is_under_way;
-    let primary = state.roles.primary.as_deref().and_then(|pod| state.living(pod)).filter(|_| serves);
+    let primary = state.writable_primary().filter(|_| !state.handovers.is_under_way);
     let is_current = |last: &Collations, pod: &str| {
         let are_equal = last.versions.as_ref().is_some_and(|[recorded, actual]| recorded == actual);
         last.pod == pod && (are_equal || state.now.since(last.at) < RECHECK_INTERVAL)

@@ -1,7 +1,7 @@
 //! Rules for databases that are filled from a running PostgreSQL.
 
 use multigres_crds::resolve::{TableGroupSource, table_groups};
-use multigres_crds::v1alpha1::{DatabaseTemplate, ImportFrom, ImportStatus, MultigresCluster};
+use multigres_crds::v1alpha1::{DatabaseTemplate, ImportFrom, ImportStatus};
 
 use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
@@ -26,14 +26,10 @@ fn each_import<'c>(
                 &path,
                 template,
                 from,
-                cx.old.as_ref().and_then(|old| database_of(old.cluster, &template.name)),
+                cx.old.as_ref().and_then(|old| old.cluster.spec.database(&template.name)),
             );
         }
     });
-}
-
-fn database_of<'c>(cluster: &'c MultigresCluster, name: &str) -> Option<&'c DatabaseTemplate> {
-    cluster.spec.databases.as_ref()?.templates.iter().find(|template| template.name == name)
 }
 
 /// True unless an update keeps the request.
@@ -128,7 +124,7 @@ fn source_is_there(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let Some((cluster, database)) = source.filter(|_| is_new(from, before)) else { return };
         let other = cx.lookup.cluster(namespace, cluster);
         let holder = if cluster == own { Some(cx.new.cluster) } else { other.as_deref() };
-        if let Some(source) = holder.and_then(|holder| database_of(holder, database)) {
+        if let Some(source) = holder.and_then(|holder| holder.spec.database(database)) {
             if is_sharded(&table_groups(&source.spec)) {
                 let message = format!(
                     "{} has several shards, which an import cannot merge; copy each with pg_dump",
@@ -193,7 +189,7 @@ fn effects(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         else {
             continue;
         };
-        match (database_of(cx.new.cluster, name), &status.slot) {
+        match (cx.new.cluster.spec.database(name), &status.slot) {
             (Some(new), _) if new.spec.import_from.is_none() => {
                 report.warn(format!(
                     "{}: the import is abandoned; clients get the incomplete data, with unset sequences",

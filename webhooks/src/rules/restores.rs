@@ -44,8 +44,7 @@ struct Restore<'c> {
 
 impl Restore<'_> {
     fn template(&self) -> Option<&DatabaseTemplate> {
-        let databases = self.cluster.as_ref()?.spec.databases.as_ref()?;
-        databases.templates.iter().find(|template| template.name == self.source.1)
+        self.cluster.as_ref()?.spec.database(self.source.1)
     }
 
     /// The backups that all shards of the source have, according to its cluster's status. None if only one of several

@@ -2051,7 +2051,7 @@ spec:
                     nullable: true
                     type: integer
                   message:
-                    description: What happens, or what a person must do.
+                    description: The current work, or the action that a person must take.
                     type: string
                   slot:
                     description: The replication slot and the publication in the source, while they may exist.
