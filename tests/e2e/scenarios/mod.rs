@@ -269,6 +269,8 @@ pub const SCENARIOS: &[Scenario] = &[
     long!(nodes::each_node_dies_in_turn, "Each member of etcd loses its node").on(nodes::workers),
     long!(nodes::a_cell_with_most_voters_stops_writes, "A cell fails about which admission warns")
         .on(nodes::workers),
+    long!(nodes::the_only_orchestrator_dies_with_the_primary, "The only orchestrator dies with the primary")
+        .on(nodes::workers),
     long!(nodes::the_quick_start_depends_on_its_node, "The node of the quick start is drained and dies")
         .on(nodes::workers),
     long!(nodes::assigned_user_ids_work, "The platform assigns the user ids").on(nodes::with_official_image),

@@ -17,7 +17,10 @@ use testbed::NodeFault;
 
 pub use assigned_ids::assigned_user_ids_work;
 pub use layouts::{with_official_image, workers};
-pub use warned::{a_cell_with_most_voters_stops_writes, the_quick_start_depends_on_its_node};
+pub use warned::{
+    a_cell_with_most_voters_stops_writes, the_only_orchestrator_dies_with_the_primary,
+    the_quick_start_depends_on_its_node,
+};
 
 use crate::bench::{Bench, operator_is_scaled};
 use crate::cluster::Cluster;

@@ -81,6 +81,13 @@ pub async fn one_cell(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
     plain(bench, manifest("one-cell.yaml", include_str!("../../one-cell.yaml"), &[BUCKET])?, &SURVIVES).await
 }
 
+/// The same with a single orchestrator.
+pub async fn one_orchestrator(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
+    let changes = [BUCKET, ("\n  cells:", "\n  orchestrator: {spec: {replicas: 1}}\n  cells:")];
+    let manifest = manifest("one-cell.yaml", include_str!("../../one-cell.yaml"), &changes)?;
+    plain(bench, manifest, &Forecast { warning: Some("no failover if"), ..SURVIVES }).await
+}
+
 /// Two instances in the cell of the first worker, and one in that of the second.
 pub async fn two_and_one(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
     let manifest = manifest("two-and-one.yaml", include_str!("../../two-and-one.yaml"), &[BUCKET])?;

@@ -3,9 +3,11 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
 use testbed::NodeFault;
 
-use super::faults::worker_of_primary;
+use super::faults::{make_primary, worker_of, worker_of_primary};
 use super::{WORKERS, layouts};
 use crate::bench::Bench;
 use crate::cluster::{Cluster, Seen};
@@ -17,6 +19,18 @@ const DOWN: Duration = Duration::from_secs(100);
 pub async fn a_cell_with_most_voters_stops_writes(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, clients) = layouts::two_and_one(bench).await?;
     stops_with(bench, &cluster, &clients, 0).await
+}
+
+pub async fn the_only_orchestrator_dies_with_the_primary(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, clients) = layouts::one_orchestrator(bench).await?;
+    let orchestrator = cluster.api::<Pod>().get("shop-multiorch-zone-a-0").await?;
+    let worker = worker_of(&bench.node, &orchestrator)?;
+    let seen = cluster.ready().await?;
+    let neighbor = seen.pods.iter().find(|pod| worker_of(&bench.node, pod).is_ok_and(|own| own == worker));
+    make_primary(&cluster, &neighbor.context("no instance shares its node")?.name_any()).await?;
+    cluster.settled().await?;
+    clients.until_steady(&WORKERS).await?;
+    stops_with(bench, &cluster, &clients, worker).await
 }
 
 /// A drain evicts one instance, which cannot follow its backup volume. The status says what the drain waits for.
