@@ -14,6 +14,7 @@ mod memory;
 mod password;
 mod proven;
 mod recover;
+mod rejoin;
 mod repair;
 mod rollout;
 mod safety;

@@ -41,6 +41,8 @@ pub struct ShardState {
     pub roles: Roles,
     /// True if the cohort has just changed, and may do so again. The planner sets this from its memory.
     pub has_new_cohort: bool,
+    /// True if a voter has just returned, and may be removed from the cohort again. The planner sets this too.
+    pub is_rejoining: bool,
     /// The password with which a new pod would start.
     pub password: Password,
     /// A volume that has not reached its size.
@@ -235,11 +237,11 @@ impl ShardState {
         self.living(self.roles.primary.as_deref()?).filter(|_| serves)
     }
 
-    /// True if a voter is missing, or has just become ready and is not in the cohort yet. Kubernetes counts it as soon as it
-    /// is ready. If a drain then evicts the only standby of the cohort, writes stop until that one is back.
+    /// True if a voter is missing, or has just become ready and is not in the cohort for good. Kubernetes counts it as soon as
+    /// it is ready. If a drain then evicts the only standby of the cohort, writes stop until that one is back.
     pub fn awaits_voter(&self) -> bool {
         let is_awaited = |name: &String| match self.living(name).filter(|pod| pod.serving) {
-            Some(pod) => pod.ready_for < JOINS_WITHIN && !self.roles.has_joined(name),
+            Some(pod) => pod.ready_for < JOINS_WITHIN && (self.is_rejoining || !self.roles.has_joined(name)),
             None => true,
         };
         self.roles.is_led()

@@ -67,6 +67,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         pods,
         is_stale,
         has_new_cohort: false,
+        is_rejoining: false,
         password: password.state(),
         growth: volumes::growing(shard, cx),
         handovers,

@@ -59,7 +59,7 @@ pub async fn report(
         facts.observe(roles.joined(), roles.serving_writes, ready >= expected.len());
     });
     let shown = decision.proven_roles.as_ref().unwrap_or(roles);
-    let (serving, following) = (serving(shown), following(shown, &expected));
+    let (serving, following) = (serving(shown), following(shown, &expected, state.is_rejoining));
     // Without poolers, there is nothing to poll. But the root to which instances move has none yet, and no watch of
     // the shard reports its orchestrators.
     let is_moving = matches!(decision.rollout_wait, Some(Wait::Move(..)));
@@ -195,10 +195,18 @@ pub fn status(
 }
 
 /// Met if every other instance follows the primary. Otherwise, copies would be missing if the primary fails.
-fn following(roles: &Roles, expected: &BTreeSet<String>) -> Requirement {
-    let behind = expected.iter().find(|pod| !roles.has_joined(pod)).filter(|_| roles.primary.is_some());
-    let message = behind.map(|pod| format!("Pod {pod} does not follow the primary.")).unwrap_or_default();
-    Requirement { met: behind.is_none().into(), reason: Reason::NotReplicating, message }
+fn following(roles: &Roles, expected: &BTreeSet<String>, is_rejoining: bool) -> Requirement {
+    let behind = expected.iter().find(|pod| !roles.has_joined(pod));
+    let rejoins = || "An instance has only just returned, and may leave the cohort again.".to_owned();
+    let problem = behind
+        .map(|pod| format!("Pod {pod} does not follow the primary."))
+        .or_else(|| is_rejoining.then(rejoins))
+        .filter(|_| roles.primary.is_some());
+    Requirement {
+        met: problem.is_none().into(),
+        reason: Reason::NotReplicating,
+        message: problem.unwrap_or_default(),
+    }
 }
 
 /// Reports instances whose PostgreSQL refuses the password. Without a primary, the operator cannot change it, and
