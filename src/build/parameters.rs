@@ -202,6 +202,32 @@ track_commit_timestamp setting:       off
         }
     }
 
+    #[test]
+    fn a_standby_loses_only_the_histories_with_which_it_could_not_start() {
+        // Timeline 20 has left 19 at 0/D0000A0.
+        for (timeline, checkpoint, recovered, parents_of_21, expected) in [
+            (19, "0/E000028", "0/E0000A0", "19 0/D0000A0;20 0/F000000", "13"),
+            (19, "0/D0000A0", "0/0", "18 0/C000000", "13"),
+            (19, "0/D000028", "0/0", "18 0/C000000", "13 14"),
+            (19, "0/C000028", "0/D0000A0", "19 0/D0000A0;20 0/F000000", "13 14 15"),
+            // PostgreSQL finds the newest history only if no number is missing.
+            (19, "0/E000028", "0/E0000A0", "19 1/0", "13 14 15"),
+            (21, "0/F000028", "0/F0000A0", "18 0/C000000", "13 14 15"),
+        ] {
+            let control = format!(
+                "echo \"Latest checkpoint location: {checkpoint}\nLatest checkpoint's TimeLineID: {timeline}
+Minimum recovery ending location: {recovered}\nMin recovery ending loc's timeline: {timeline}\""
+            );
+            let command = format!(
+                r"mkdir data/pg_wal; cd data/pg_wal; touch ../standby.signal; echo 18 0/D0000A0 >00000013.history
+                echo 19 0/D0000A0 >00000014.history; echo '{parents_of_21}' | tr ' ;' '\t\n' >00000015.history
+                pg_ctl start && ls | cut -c 7-8 | paste -s -d ' '"
+            );
+            let programs = [("pg_controldata", &*control), ("postgres", "echo 60"), ("pg_ctl", "")];
+            assert_eq!(with_scripts(17, programs, &command).trim(), expected, "{checkpoint} {parents_of_21}");
+        }
+    }
+
     /// Tells if a server starts, and if another rewind runs.
     const USES: &str =
         "pg_ctl start >/dev/null && echo starts; pg_rewind --dry-run | grep -q . && echo rewinds;";

@@ -4,6 +4,29 @@ set -eu
 directory=${0%/*}
 PATH=${PATH#"$directory:"}
 
+control() {
+    LC_ALL=C pg_controldata "$PGDATA" | sed -n "s/^$1: *//p"
+}
+
+bytes() {
+    echo $((0x${1%/*} * 4294967296 + 0x${1#*/}))
+}
+
+# A standby that has diverged still gets the history files of its primary. With them, it cannot start again, and only a
+# running one is rewound or takes part in an election. A history that continues its WAL must stay, or it would hide commits.
+remove_foreign_histories() {
+    for history in $(ls -r "$PGDATA/pg_wal" 2>/dev/null | grep -x '[0-9A-F]\{8\}\.history'); do
+        own=$(control "Min recovery ending loc's timeline") end=$(bytes "$(control 'Minimum recovery ending location')")
+        if [ "$end" = 0 ]; then
+            own=$(control "Latest checkpoint's TimeLineID") end=$(($(bytes "$(control 'Latest checkpoint location')") + 1))
+        fi
+        fork=$(sed -n "s/^$own[[:blank:]]\([0-9A-F/]*\).*/\1/p" "$PGDATA/pg_wal/$history")
+        [ $((0x${history%.*})) -gt "$own" ] && [ "$(bytes "${fork:-0/0}")" -lt "$end" ] || return 0
+        echo "$history is removed, because this instance has diverged from that timeline" >&2
+        rm "$PGDATA/pg_wal/$history"
+    done
+}
+
 if [ "$1" = start ]; then
     if [ -e "$PGDATA.rewind" ]; then
         echo "the data is only partly rewound, so PostgreSQL must not start; wait for the rewind, or recreate the instance" >&2
@@ -17,6 +40,7 @@ if [ "$1" = start ]; then
     # A server refuses to start with fewer replication slots than its data has.
     limits="max_replication_slots=$(ls "$PGDATA/pg_replslot" | wc -l)"
     if [ -f "$PGDATA/standby.signal" ]; then
+        [ -f "$PGDATA/backup_label" ] || remove_foreign_histories
         # A standby refuses to start with a lower limit than its primary had, which its data has noted.
         limits="$limits $(LC_ALL=C pg_controldata "$PGDATA" |
             sed -n 's/_xact\(s*\) setting/_transaction\1 setting/; s/^\(max_[a-z_]*\) setting: */\1=/p')"
