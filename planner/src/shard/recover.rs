@@ -18,12 +18,15 @@ use std::time::Duration;
 
 use super::{Action, Cause, Outcome, Purpose, ShardMemory, ShardState, may_go};
 use crate::Moment;
-use crate::roles::{HiddenFault, Role};
+use crate::roles::{HiddenFault, PoolerState, Role};
 
 /// Time after which a failover counts as abandoned. A successful one takes some seconds.
 const ABANDONED_AFTER: Duration = Duration::from_secs(30);
 /// Time without writes after which the primary is replaced.
 const REPLACE_AFTER: Duration = Duration::from_mins(1);
+/// Time without writes after which a standby that is not stranded is no longer awaited. It may have been the candidate of
+/// the failover, which has diverged, and which only a primary that serves writes lets the operator rewind.
+const DIVERGED_AFTER: Duration = Duration::from_mins(2);
 /// Time after which a primary with a full volume is replaced. PostgreSQL may free some space when it restarts.
 const FULL_AFTER: Duration = Duration::from_secs(30);
 /// Time after which a promotion does not end any more. A pooler waits 30 seconds for PostgreSQL.
@@ -137,9 +140,12 @@ pub(super) fn propose(shard: &ShardState, memory: &ShardMemory) -> Option<Action
 fn cause(shard @ ShardState { roles, now, .. }: &ShardState, faults: &Faults) -> Option<Cause> {
     let standbys =
         roles.members.iter().filter(|(_, member)| member.in_cohort && member.role != Some(Role::Primary));
-    let all_stranded = standbys.clone().any(|(_, member)| member.abandoned)
-        && standbys.clone().all(|(pod, _)| faults.is_abandoned(pod, *now));
-    if all_stranded && faults.silent.is_some_and(|period| now.since(period.first) >= REPLACE_AFTER) {
+    let is_silent_for = |time| faults.silent.is_some_and(|period| now.since(period.first) >= time);
+    let is_hopeless = |(pod, member): (&String, &PoolerState)| {
+        faults.is_abandoned(pod, *now) || !member.streaming && is_silent_for(DIVERGED_AFTER)
+    };
+    let is_stuck = standbys.clone().any(|(_, member)| member.abandoned) && standbys.clone().all(is_hopeless);
+    if is_stuck && is_silent_for(REPLACE_AFTER) {
         return Some(Cause::Abandoned);
     }
     let fault = roles.hidden_fault()?;

@@ -68,6 +68,15 @@ fn the_primary_is_deposed_if_all_standbys_are_stranded() {
 }
 
 #[test]
+fn a_stranded_standby_does_not_wait_forever_for_one_that_has_diverged() {
+    for (streams, expected) in [(false, "120: depose a-1"), (true, "")] {
+        let mut passes = Passes::new(shard(), all_stranded);
+        (passes.shard.member("a-0").abandoned, passes.shard.member("a-0").streaming) = (false, streams);
+        assert_eq!(passes.during(0..130), expected);
+    }
+}
+
+#[test]
 fn a_primary_with_a_full_volume_is_deposed_if_the_others_can_elect_one() {
     let alone = |shard: &mut ShardState| shard.roles.members.retain(|pod, _| pod == "a-1");
     check(
