@@ -8,10 +8,9 @@ use super::astray::Told;
 use super::handover::Tenure;
 use super::proven::Proven;
 use super::recover::Faults;
-use super::rejoin::Voters;
 use super::repair::{self, Losses};
 use super::safety::FRESH;
-use super::{Action, Outcome, Pool, ShardState};
+use super::{Action, Outcome, Pool, ShardState, rejoin};
 use crate::Moment;
 
 /// The memory of a shard.
@@ -29,7 +28,6 @@ pub struct ShardMemory {
     rule: Option<(i64, i64)>,
     /// Moment at which the cohort was last seen to change within a term.
     cohort_changed: Option<Moment>,
-    voters: Voters,
     pub(super) faults: Faults,
     pub(super) losses: Losses,
     pub(super) proven: Proven,
@@ -94,7 +92,7 @@ impl ShardMemory {
             }
         }
         shard.has_new_cohort = !shard.now.is_due(self.cohort_changed, FRESH);
-        shard.is_rejoining = self.voters.update(shard, self.cohort_changed);
+        shard.is_rejoining = rejoin::is_rejoining(shard, self.cohort_changed);
         self.tenure.update(shard);
         self.told.update(shard);
         // While a person works on a paused shard, no fault begins.

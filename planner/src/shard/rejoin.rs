@@ -6,39 +6,22 @@
 use std::time::Duration;
 
 use super::ShardState;
+use super::state::JOINS_WITHIN;
 use crate::Moment;
 
 /// Time for which a cohort must stay as it is. The removals follow each other within about 3 s. Planned steps wait longer, so
 /// that the disruption budget is open again before they begin.
 const STEADY: Duration = Duration::from_secs(7);
 
-/// The state of a shard's voters.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Voters {
-    /// They have never been seen together in the cohort.
-    #[default]
-    Forming,
-    Complete,
-    /// One of them was missing, and the cohort has not been steady since.
-    Returning,
-}
+/// A voter has returned if another one has been ready for this much longer. Those of a new shard start together.
+const HEAD_START: Duration = Duration::from_secs(20);
 
-impl Voters {
-    /// Remembers an observation. True if all pods are back, but the cohort may still lose one.
-    pub(super) fn update(&mut self, shard: &ShardState, cohort_changed: Option<Moment>) -> bool {
-        let names = shard.pod_names();
-        let voters = || names.iter().filter(|name| !shard.roles.is_reader(name));
-        let ready_for = |name: &String| shard.living(name).filter(|pod| pod.ready).map(|pod| pod.ready_for);
-        // None, for a missing pod, is less than any time.
-        let youngest = voters().map(ready_for).min().flatten();
-        let have_joined = voters().all(|name| shard.roles.has_joined(name));
-        let is_steady = youngest >= Some(STEADY) && shard.now.is_due(cohort_changed, STEADY);
-        *self = match (*self, youngest) {
-            (Self::Complete, None) => Self::Returning,
-            (Self::Forming, Some(_)) if have_joined => Self::Complete,
-            (Self::Returning, _) if have_joined && is_steady => Self::Complete,
-            (same, _) => same,
-        };
-        *self == Self::Returning && youngest.is_some()
-    }
+/// True if a voter has just returned, and the cohort may still lose it. The ages of the pods decide this, because a drain may
+/// have evicted the operator too.
+pub(super) fn is_rejoining(shard: &ShardState, cohort_changed: Option<Moment>) -> bool {
+    let ages = || shard.voters().filter(|pod| pod.ready).map(|pod| pod.ready_for);
+    ages().min().zip(ages().max()).is_some_and(|(youngest, oldest)| {
+        let has_returned = youngest < JOINS_WITHIN && youngest + HEAD_START <= oldest;
+        has_returned && (youngest < STEADY || !shard.now.is_due(cohort_changed, STEADY))
+    })
 }

@@ -12,7 +12,7 @@ use crate::roles::{Role, Roles};
 use crate::{Moment, Reason};
 
 /// Time in which an orchestrator adds a ready instance to the cohort. After it, a repair may have to evict the instance.
-const JOINS_WITHIN: Duration = Duration::from_secs(45);
+pub(super) const JOINS_WITHIN: Duration = Duration::from_secs(45);
 
 /// The desired and the observed state of a shard.
 #[derive(Clone, Debug, Default)]

@@ -275,24 +275,22 @@ fn only_pods_that_serve_and_stay_are_registered_again() {
 
 #[test]
 fn a_voter_that_has_returned_counts_once_the_cohort_is_steady() {
-    for last_removal in [0, 2, 30] {
-        // At the start of a shard, no orchestrator knows an earlier pod.
+    let mut new_shard =
+        Passes::new(shard(), |shard| shard.pods.iter_mut().for_each(|pod| pod.ready_for = Duration::ZERO));
+    new_shard.at(0);
+    assert!(!new_shard.shard.is_rejoining);
+
+    for (last_removal, counts_after) in [(0, 7), (2, 9), (30, 37), (60, 45)] {
         let mut passes = Passes::new(shard(), |shard| {
             shard.roles.term = Some(1);
-            shard.named("a-0").ready_for = Duration::ZERO;
+            shard.pods.iter_mut().for_each(|pod| pod.ready_for = Duration::from_hours(1));
         });
-        passes.at(0);
-        assert!(!passes.shard.is_rejoining && !passes.shard.awaits_voter());
-
-        passes.shard.named("a-0").ready = false;
-        passes.at(0);
-        passes.shard.named("a-0").ready = true;
-        for second in 0..40 {
+        for second in 0..50 {
             passes.shard.named("a-0").ready_for = Duration::from_secs(second);
             // Each pass sees the pod in the cohort, although it was removed in between.
             passes.shard.roles.subterm += if (1..=last_removal).contains(&second) { 2 } else { 0 };
             passes.at(second);
-            let waits = second < last_removal + 7;
+            let waits = second < counts_after;
             assert_eq!((passes.shard.is_rejoining, passes.shard.awaits_voter()), (waits, waits), "{second}");
         }
     }
