@@ -142,7 +142,7 @@ fn cause(shard @ ShardState { roles, now, .. }: &ShardState, faults: &Faults) ->
         roles.members.iter().filter(|(_, member)| member.in_cohort && member.role != Some(Role::Primary));
     let is_silent_for = |time| faults.silent.is_some_and(|period| now.since(period.first) >= time);
     let is_hopeless = |(pod, member): (&String, &PoolerState)| {
-        faults.is_abandoned(pod, *now) || !member.streaming && is_silent_for(DIVERGED_AFTER)
+        faults.is_abandoned(pod, *now) || !member.streaming && !member.unsure && is_silent_for(DIVERGED_AFTER)
     };
     let is_stuck = standbys.clone().any(|(_, member)| member.abandoned) && standbys.clone().all(is_hopeless);
     if is_stuck && is_silent_for(REPLACE_AFTER) {

@@ -69,9 +69,12 @@ fn the_primary_is_deposed_if_all_standbys_are_stranded() {
 
 #[test]
 fn a_stranded_standby_does_not_wait_forever_for_one_that_has_diverged() {
-    for (streams, expected) in [(false, "120: depose a-1"), (true, "")] {
+    for (streams, is_unsure, expected) in
+        [(false, false, "120: depose a-1"), (true, false, ""), (false, true, "")]
+    {
         let mut passes = Passes::new(shard(), all_stranded);
-        (passes.shard.member("a-0").abandoned, passes.shard.member("a-0").streaming) = (false, streams);
+        let other = passes.shard.member("a-0");
+        (other.abandoned, other.streaming, other.unsure) = (false, streams, is_unsure);
         assert_eq!(passes.during(0..130), expected);
     }
 }
