@@ -59,11 +59,11 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
     if let Some(mut new) = session.api::<MultigresCluster>().get_opt(&name).await.map_err(failed)? {
         let is_begun = import_of(&mut new, &database).is_some_and(|own| own.request() == from);
         ensure!(is_begun, "there is a cluster {} already; name a new one with --to", quote(&name));
-        let mut pools = resolve::shards(&new)
-            .filter(|shard| shard.spec.database == database)
-            .flat_map(|shard| shard.spec.pools);
-        if let Some(other) = pools.find(|pool| pool.postgres.image != args.image) {
-            let (name, image) = (quote(&name), other.postgres.image);
+        let shards = resolve::shards(&new).filter(|shard| shard.spec.database == database);
+        let images: Vec<String> =
+            shards.flat_map(|shard| shard.spec.pools).map(|pool| pool.postgres.image).collect();
+        if let Some(image) = images.first().filter(|_| !images.contains(&args.image)) {
+            let name = quote(&name);
             bail!(
                 "the upgrade to cluster {name} has another image; use --image {image}, or name a new cluster with --to"
             );
