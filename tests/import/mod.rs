@@ -230,6 +230,7 @@ async fn text_is_converted_to_the_encoding_of_the_copy() {
     psql(&ends.target, "postgres", "postgres", &recreate).unwrap();
     ends.shard.spec.import_from.as_mut().unwrap().convert = Some(true);
     follow(&ends);
+    ends.fail_over().await;
     ends.at_source("insert into events values (0, 'é')");
     ends.run(Task::Cutover).unwrap();
     assert_eq!(ends.at_target(r#"select text, note from "Odd Names"."a|b'c", events where id = 0"#), "ü|é");

@@ -5,10 +5,10 @@
 # Query for the tables and sequences, with their columns.
 SHAPE="select name, pg_catalog.string_agg(attname || ' ' || pg_catalog.format_type(atttypid, atttypmod), ', ' order by attname)
     from (:relations) it join pg_catalog.pg_attribute on attrelid = it.oid and attnum > 0 and not attisdropped"
-# Query for an expression that sums up the contents of the table `it`, in any order and encoding.
+# Query for an expression that sums up the contents of the table `it`, in any order. `charset` is the encoding of the source.
 CHECKSUM="select pg_catalog.format('pg_catalog.sum((''x'' || pg_catalog.encode(pg_catalog.sha256(pg_catalog.convert_to('
-        'row(%s)::pg_catalog.text, ''UTF8'')), ''hex''))::pg_catalog.bit(64)::pg_catalog.int8)',
-        pg_catalog.string_agg(pg_catalog.quote_ident(attname), ', ' order by pg_catalog.convert_to(attname, 'UTF8')))
+        'row(%s)::pg_catalog.text, %L)), ''hex''))::pg_catalog.bit(64)::pg_catalog.int8)',
+        pg_catalog.string_agg(pg_catalog.quote_ident(attname), ', ' order by pg_catalog.convert_to(attname, :'charset')), :'charset')
     from pg_catalog.pg_attribute where attrelid = it.oid and attnum > 0 and not attisdropped and attgenerated = ''"
 
 # Succeeds if the copy gets, within $1 seconds, everything that the source has committed by now.
@@ -76,7 +76,7 @@ awaiting() {
 
 # Counts the rows at the end $1, in a snapshot. Adds checksums if $has_failed_over is true.
 count_rows() {
-    "at_$1" >"$STATE/$1.counts" <<SQL
+    "at_$1" --set=charset="$charset" >"$STATE/$1.counts" <<SQL
 begin isolation level repeatable read read only;
 select 1 as one \\gset
 \\! touch $STATE/$1.flag
@@ -120,7 +120,9 @@ SQL
 # A subscription that restarts confirms the commits of its primary, even if no standby has them. A failover then skips these
 # changes. Only checksums would show a skipped update, but they read every value, so they are used only after a failover.
 compare_rows() {
-    compared=$(timeline) subscribed=$(recorded timeline)
+    charset=$(at_source --command='show server_encoding')
+    compared=$(timeline)
+    subscribed=$(recorded timeline)
     has_failed_over=$([ "$compared" = "$subscribed" ] && echo false || echo true)
     until snapshots_agree; do
         note '' 'The comparison waits for a moment without long transactions in the source.'
