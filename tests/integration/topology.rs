@@ -243,7 +243,8 @@ async fn an_update_keeps_fields_of_others() -> anyhow::Result<()> {
 #[tokio::test]
 async fn only_one_of_several_concurrent_writers_creates_a_record() -> anyhow::Result<()> {
     let server = Server::start().await?;
-    let (access, cell) = (server.access(), cell("etcd:2379"));
+    // A writer that finds the record before the mark looks for poolers at the address of the cell.
+    let (access, cell) = (server.access(), cell(&server.address));
     let written = join_all((0..8).map(|_| Client.ensure_cell(&access, &cell))).await;
     let mut created = 0;
     for written in written {
