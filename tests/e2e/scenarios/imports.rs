@@ -133,10 +133,11 @@ impl Target<'_> {
     async fn lose_primary_and_operator(&self) -> anyhow::Result<()> {
         let former = self.primary().await?;
         self.kill_operator().await?;
-        self.kubectl(&["delete", "pod", &former, "--now"]).await?;
         let elected = async {
             while [former.as_str(), ""].contains(&self.primary().await?.as_str()) {
-                sleep(Duration::from_secs(1)).await;
+                // A pod that returns before the election would stay the primary.
+                self.kubectl(&["delete", "pod", &former, "--now", "--ignore-not-found"]).await?;
+                sleep(Duration::from_secs(3)).await;
             }
             anyhow::Ok(())
         };
