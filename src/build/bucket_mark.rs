@@ -3,7 +3,7 @@
 //! A new shard runs it before it writes anything, in the check of its bucket or in the Job of its restore. Afterwards,
 //! the primary runs it from time to time.
 
-use multigres_crds::v1alpha1::{MultiShard, Truth};
+use multigres_crds::v1alpha1::MultiShard;
 
 use super::pgbackrest::SETTINGS;
 use super::{Manifest, multi_shard};
@@ -18,9 +18,8 @@ const SCRIPT: &str = concat!(include_str!("bucket_errors.sh"), include_str!("mar
 /// Adds the script to the ConfigMap of a shard that is new in its bucket. It is not built with the ConfigMap, because
 /// only a running operator knows its Kubernetes cluster.
 pub fn add_script(shard: &MultiShard, owner: &Owner, manifests: &mut [Manifest]) {
-    let has_data = shard.status.as_ref().is_some_and(|status| status.initialized == Truth::True);
     let is_moving = shard.spec.former_repository(shard.status.as_ref()).is_some();
-    if (has_data && !is_moving) || shard.spec.backup.s3.is_none() {
+    if (shard.is_initialized() && !is_moving) || shard.spec.backup.s3.is_none() {
         return;
     }
     multi_shard::set_script(shard, manifests, FILE, for_new_shard(owner));

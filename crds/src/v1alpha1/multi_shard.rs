@@ -142,6 +142,13 @@ pub struct MultiShardSpec {
     pub direct_access: Option<ShardAccess>,
 }
 
+impl MultiShard {
+    /// True if the status says that the shard has data.
+    pub fn is_initialized(&self) -> bool {
+        self.status.as_ref().is_some_and(|status| status.initialized == Truth::True)
+    }
+}
+
 impl MultiShardSpec {
     /// True if a standby can take a backup, once every pod has the current template.
     pub fn is_backed_up_by_standbys(&self) -> bool {

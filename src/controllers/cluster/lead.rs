@@ -5,7 +5,7 @@
 
 use std::mem;
 
-use multigres_crds::v1alpha1::{MultiShard, Truth, Unit};
+use multigres_crds::v1alpha1::{MultiShard, Unit};
 
 use crate::controllers::context::Context;
 use crate::controllers::runtime::stores::find;
@@ -24,10 +24,7 @@ pub fn keep(cx: &Context, shards: &mut [MultiShard]) {
 }
 
 fn keep_in(database: &mut [MultiShard], live: impl Fn(&MultiShard) -> Option<MultiShard>) {
-    let initialized = |shard: &MultiShard| {
-        live(shard)
-            .filter(|live| live.status.as_ref().is_some_and(|status| status.initialized == Truth::True))
-    };
+    let initialized = |shard: &MultiShard| live(shard).filter(|live| live.is_initialized());
     // Without units, only one shard has a record.
     if database.iter().any(|shard| shard.spec.database_record.is_none()) {
         return;
@@ -50,7 +47,7 @@ fn keep_in(database: &mut [MultiShard], live: impl Fn(&MultiShard) -> Option<Mul
 #[cfg(test)]
 mod tests {
     use multigres_crds::resolve;
-    use multigres_crds::v1alpha1::MultigresCluster;
+    use multigres_crds::v1alpha1::{MultigresCluster, Truth};
 
     use super::*;
 

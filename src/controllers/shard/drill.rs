@@ -9,7 +9,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::schedule::Schedule;
-use multigres_crds::v1alpha1::{DrillResult, DrillStatus, MultiShard, Truth, condition};
+use multigres_crds::v1alpha1::{DrillResult, DrillStatus, MultiShard, condition};
 use multigres_planner::Reason;
 
 use super::job_message;
@@ -71,9 +71,9 @@ fn step(
 
 /// Returns the missing objects of a drill that is due, and reports a drill that has ended.
 pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<Manifest> {
-    let has_data = shard.status.as_ref().is_some_and(|status| status.initialized == Truth::True);
     let schedule = shard.spec.backup.drill.as_ref().and_then(|drill| Schedule::try_from(drill).ok());
-    let (Some(schedule), Some(made), true) = (schedule, shard.creation_timestamp(), has_data) else {
+    let (Some(schedule), Some(made), true) = (schedule, shard.creation_timestamp(), shard.is_initialized())
+    else {
         return Vec::new();
     };
     let namespace = shard.namespace_str();

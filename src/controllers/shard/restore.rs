@@ -236,7 +236,7 @@ fn has_data(shard: &MultiShard, cx: &Context) -> bool {
     let labels = Labels::of_shard(&shard.spec.names()).selector();
     let namespace = shard.namespace_str();
     let is_of_instance = |(_, object): &(ObjectKey, Observed)| object.labels.get(labels::POOL).is_some();
-    shard.status.as_ref().is_some_and(|status| status.initialized == Truth::True)
+    shard.is_initialized()
         || ["StatefulSet", "PersistentVolumeClaim"]
             .iter()
             .any(|kind| cx.objects.labeled(namespace, kind, &labels).iter().any(is_of_instance))

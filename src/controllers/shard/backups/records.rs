@@ -9,7 +9,7 @@ use kube::runtime::reflector::ObjectRef;
 use kube::{Client, Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
-use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, ShardBackup, Truth};
+use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, ShardBackup};
 use multigres_planner::backup::part::ShardId;
 use multigres_planner::shard::BackupWait;
 use serde_json::json;
@@ -170,8 +170,11 @@ impl Controlled for MultigresBackup {
 
 /// The reason why no backup of the shard is attempted.
 fn held_back(shard: &MultiShard) -> Option<BackupWait> {
-    let has_data = shard.status.as_ref().is_some_and(|status| status.initialized == Truth::True);
-    if shard.spec.paused { Some(BackupWait::Paused) } else { (!has_data).then_some(BackupWait::NoData) }
+    if shard.spec.paused {
+        Some(BackupWait::Paused)
+    } else {
+        (!shard.is_initialized()).then_some(BackupWait::NoData)
+    }
 }
 
 /// Text of an error and its causes.
@@ -181,7 +184,7 @@ pub fn in_words(error: &Error) -> String {
 
 #[cfg(test)]
 mod tests {
-    use multigres_crds::v1alpha1::MultiShardStatus;
+    use multigres_crds::v1alpha1::{MultiShardStatus, Truth};
     use multigres_planner::Reason;
 
     use super::*;
