@@ -238,14 +238,14 @@ impl ShardState {
     }
 
     /// True if a voter is missing, or has just become ready and is not in the cohort for good. Kubernetes counts it as soon as
-    /// it is ready. If a drain then evicts the only standby of the cohort, writes stop until that one is back.
+    /// it is ready. If a drain then evicts the only standby of the cohort, writes stop until that one is back. Without a
+    /// primary, the election needs the other voters too, because the former primary waits for a rewind.
     pub fn awaits_voter(&self) -> bool {
         let is_awaited = |name: &String| match self.living(name).filter(|pod| pod.serving) {
             Some(pod) => pod.ready_for < JOINS_WITHIN && (self.is_rejoining || !self.roles.has_joined(name)),
             None => true,
         };
-        self.roles.is_led()
-            && self.pod_names().iter().filter(|name| !self.roles.is_reader(name)).any(is_awaited)
+        self.pod_names().iter().filter(|name| !self.roles.is_reader(name)).any(is_awaited)
     }
 
     /// True if something must be replaced or removed, or is in progress.

@@ -86,7 +86,7 @@ fn keep_instances(
         );
     }
     let is_changing = state.has_work() || state.pools.iter().any(|pool| state.defers_growth(pool));
-    let awaits_voter = state.awaits_voter();
+    let awaits_voter = shard.is_initialized() && state.awaits_voter();
     for manifest in &mut wanted.manifests {
         let is_set_of = |pool: &&Pool| manifest.resource.kind == "StatefulSet" && manifest.name == pool.set;
         let replicas = state.pools.iter().find(is_set_of).and_then(|pool| decision.replicas.get(&pool.name));

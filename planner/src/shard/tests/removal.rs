@@ -303,14 +303,16 @@ fn a_drain_waits_until_a_new_pod_is_in_the_cohort() {
     let reader = |shard: &mut ShardState| shard.member("a-0").is_reader = true;
     let gone = |shard: &mut ShardState| shard.pods.retain(|pod| pod.name != "a-0");
     let unled = |shard: &mut ShardState| shard.roles.primary = None;
-    let cases: [(&[Change], bool); 7] = [
+    let cases: [(&[Change], bool); 9] = [
         (&[], false),
         (&[gone], true),
         (&[new, outside], true),
         (&[new], false),
         (&[outside], false),
         (&[gone, reader], false),
-        (&[gone, unled], false),
+        (&[gone, unled], true),
+        (&[new, outside, unled], true),
+        (&[outside, unled], false),
     ];
     for (index, (changes, expected)) in cases.into_iter().enumerate() {
         let mut shard = shard();
