@@ -212,7 +212,9 @@ fn normalized(object: &Value, all: &Objects, namespace: &str) -> Value {
     let mut annotations = metadata["annotations"].as_object().cloned().unwrap_or_default();
     annotations.retain(|name, _| !OF_KUBERNETES.iter().any(|prefix| name.starts_with(prefix)));
     let mut labels = metadata["labels"].as_object().cloned().unwrap_or_default();
-    labels.remove("controller-revision-hash");
+    // Newer versions of Kubernetes copy the zone and region of a node to its pods.
+    labels
+        .retain(|name, _| name != "controller-revision-hash" && !name.starts_with("topology.kubernetes.io/"));
     let owners: Vec<Value> = owners(object)
         .map(|owner| json!({ "kind": owner["kind"], "name": owner["name"], "controller": owner["controller"] }))
         .collect();
