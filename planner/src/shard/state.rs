@@ -241,8 +241,9 @@ impl ShardState {
     /// it is ready. If a drain then evicts the only standby of the cohort, writes stop until that one is back. Without a
     /// primary, the election needs the other voters too, because the former primary waits for a rewind.
     pub fn awaits_voter(&self) -> bool {
+        let is_unsteady = self.is_rejoining || !self.roles.is_led();
         let is_awaited = |name: &String| match self.living(name).filter(|pod| pod.serving) {
-            Some(pod) => pod.ready_for < JOINS_WITHIN && (self.is_rejoining || !self.roles.has_joined(name)),
+            Some(pod) => pod.ready_for < JOINS_WITHIN && (is_unsteady || !self.roles.has_joined(name)),
             None => true,
         };
         self.pod_names().iter().filter(|name| !self.roles.is_reader(name)).any(is_awaited)

@@ -311,7 +311,7 @@ fn a_drain_waits_until_a_new_pod_is_in_the_cohort() {
         (&[outside], false),
         (&[gone, reader], false),
         (&[gone, unled], true),
-        (&[new, outside, unled], true),
+        (&[new, unled], true),
         (&[outside, unled], false),
     ];
     for (index, (changes, expected)) in cases.into_iter().enumerate() {
