@@ -24,7 +24,7 @@ pub fn keep(cx: &Context, shards: &mut [MultiShard]) {
 }
 
 fn keep_in(database: &mut [MultiShard], live: impl Fn(&MultiShard) -> Option<MultiShard>) {
-    let initialized = |shard: &MultiShard| live(shard).filter(|live| live.is_initialized());
+    let initialized = |shard: &MultiShard| live(shard).filter(MultiShard::is_initialized);
     // Without units, only one shard has a record.
     if database.iter().any(|shard| shard.spec.database_record.is_none()) {
         return;
