@@ -113,17 +113,20 @@ track_commit_timestamp setting:       off
     }
 
     #[test]
-    fn only_the_checks_of_pgctld_go_without_a_login() {
+    fn only_the_checks_of_pgctld_go_without_a_login_and_no_wrapper_runs() {
         let directory = tempfile::tempdir().unwrap();
         let at = |name: &str| directory.path().join(name);
-        for (folder, script) in [("etc", STATUS.0), ("bin", "#!/bin/sh\necho \"$PGPASSWORD $PGPASSFILE $*\"")]
-        {
+        let real = "#!/bin/sh\necho \"$PGPASSWORD $PGPASSFILE $*\"";
+        let folders = [("etc", STATUS.0), ("wrappers", "#!/bin/sh\necho wrapper"), ("bin", real)];
+        for (folder, script) in folders {
             fs::create_dir(at(folder)).unwrap();
             for name in STATUS.1 {
                 program(&at(folder).join(name), script);
             }
         }
+        program(&at("bin/postgres"), real);
         fs::write(at("PG_VERSION"), "17\n").unwrap();
+        let path = folders.map(|(folder, _)| at(folder).display().to_string()).join(":");
         for (command, expected) in [
             ("pg_isready -h /s -t 3", " /nonexistent -h /s -t 3\n"),
             ("psql -h /s -d app -t -c 'SELECT version()'", "PostgreSQL 17\n"),
@@ -131,7 +134,7 @@ track_commit_timestamp setting:       off
         ] {
             let output = Command::new("/bin/sh")
                 .args(["-c", command])
-                .env("PATH", format!("/nowhere:{}:{}", at("etc").display(), at("bin").display()))
+                .env("PATH", format!("/nowhere:{path}"))
                 .envs([("PGPASSWORD", "word"), ("PGPASSFILE", "file")])
                 .env("PGDATA", directory.path())
                 .output();

@@ -15,4 +15,6 @@ pg_isready*)
     exit
     ;;
 esac
+# Debian's programs on the path are Perl scripts, which cost ten times as much as those beside the server.
+if server=$(command -v postgres); then PATH=${server%/*}:$PATH; fi
 exec "${0##*/}" "$@"

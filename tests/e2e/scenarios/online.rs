@@ -6,6 +6,11 @@ use crate::bench::Bench;
 use crate::cluster::Seen;
 use crate::episode::Episode;
 
+/// Runs the programs of pgctld's checks as pgctld finds them, while Perl cannot start. Debian's wrappers would keep a
+/// quarter of a core busy in each instance.
+const WITHOUT_PERL: &str =
+    "export PATH=/etc/pgctld:$PATH PERL5OPT=-Mabsent; pg_isready -h /data/pg_sockets && psql --version";
+
 /// A cluster comes online after one `kubectl apply`, and the status never reports that writes are served before
 /// they are.
 pub async fn a_cluster_comes_online_after_one_apply(bench: &mut Bench) -> anyhow::Result<()> {
@@ -18,6 +23,7 @@ pub async fn a_cluster_comes_online_after_one_apply(bench: &mut Bench) -> anyhow
     let users = cluster.psql(&pod, "select * from users").await?;
     ensure!(users.contains("Ada"), "{users}");
     cluster.show(&["get", "secret,pdb,pvc", "-o", "name"]).await?;
+    cluster.shell_beside_postgres(&pod, WITHOUT_PERL).await.context("pgctld's checks need Perl")?;
 
     let episode = Episode::begin(cluster, "the same manifest applied again").disrupting_none();
     let applied = cluster.apply_again().await?;
