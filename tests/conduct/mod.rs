@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
+use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -91,7 +92,7 @@ fn taken(entry: &AuditEntry) -> Vec<Right> {
 }
 
 /// All requests of the operator for resources. Requests of kubectl with its identity do not count.
-fn requests() -> Vec<AuditEntry> {
+static REQUESTS: LazyLock<Vec<AuditEntry>> = LazyLock::new(|| {
     let logs = logs(Path::new(EVIDENCE), "audit").unwrap();
     assert!(!logs.is_empty(), "the other tests are to be run before: no audit log is in {EVIDENCE}");
     let mut requests = Vec::new();
@@ -103,16 +104,16 @@ fn requests() -> Vec<AuditEntry> {
         requests.extend(entries);
     }
     requests
-}
+});
 
 #[test]
 #[ignore = "reads what the other tests left: run by make test"]
 fn every_used_permission_is_granted() {
     let granted = granted();
     let mut excess = BTreeMap::new();
-    for entry in requests() {
-        for right in taken(&entry) {
-            if !granted.iter().any(|granted| granted.covers(&right, &entry)) {
+    for entry in REQUESTS.iter() {
+        for right in taken(entry) {
+            if !granted.iter().any(|granted| granted.covers(&right, entry)) {
                 excess.entry(right).or_insert(entry.clone());
             }
         }
@@ -123,7 +124,7 @@ fn every_used_permission_is_granted() {
 #[test]
 #[ignore = "reads what all other tests left: run by make test"]
 fn every_granted_permission_is_used() {
-    let used: BTreeSet<Right> = requests().iter().flat_map(taken).collect();
+    let used: BTreeSet<Right> = REQUESTS.iter().flat_map(taken).collect();
     let is_unseen = |(verb, group, resource): &Right| {
         UNSEEN.iter().any(|(v, g, ending, _)| verb == v && group == g && resource.ends_with(ending))
     };
@@ -141,7 +142,7 @@ fn logs_events_and_conditions_contain_no_debug_forms() {
         wrong.extend(text.lines().filter(|line| has_debug_form(line)).map(str::to_owned));
     }
     let mut checked = 0;
-    for entry in requests().into_iter().filter(is_for_users) {
+    for entry in REQUESTS.iter().filter(|entry| is_for_users(entry)) {
         checked += 1;
         each_text(&entry.request, &mut |text| {
             if has_debug_form(text) {
@@ -157,7 +158,7 @@ fn logs_events_and_conditions_contain_no_debug_forms() {
 #[ignore = "reads what the other tests left: run by make test"]
 fn every_reason_of_a_stalled_cluster_has_an_alert() {
     let mut stalled = BTreeSet::new();
-    for entry in requests().into_iter().filter(|entry| entry.resource == "multigresclusters") {
+    for entry in REQUESTS.iter().filter(|entry| entry.resource == "multigresclusters") {
         let conditions = entry.request["status"]["conditions"].as_array().into_iter().flatten();
         let of_stalled = conditions.filter(|one| one["type"] == "Stalled" && one["status"] == "True");
         stalled.extend(of_stalled.filter_map(|one| one["reason"].as_str().map(str::to_owned)));
@@ -176,7 +177,7 @@ fn a_terminating_namespace_causes_no_warning() {
         let text = fs::read_to_string(&log).unwrap();
         warnings.extend(text.lines().filter(|line| line.contains("WARN")).map(str::to_owned));
     }
-    let events = requests().into_iter().filter(|entry| entry.request["type"] == "Warning");
+    let events = REQUESTS.iter().filter(|entry| entry.request["type"] == "Warning");
     warnings.extend(events.map(|event| event.request["note"].to_string()));
     warnings.retain(|warning| warning.contains(TERMINATING));
     assert!(warnings.is_empty(), "{warnings:#?}");
@@ -190,8 +191,7 @@ fn is_for_users(entry: &AuditEntry) -> bool {
 #[test]
 #[ignore = "reads what the other tests left: run by make test"]
 fn logs_events_and_conditions_contain_no_secret_values() {
-    let requests = requests();
-    let secrets = requests.iter().filter(|entry| entry.resource == "secrets");
+    let secrets = REQUESTS.iter().filter(|entry| entry.resource == "secrets");
     let values: BTreeSet<String> = secrets.flat_map(|entry| values_in(&entry.request)).collect();
     assert!(!values.is_empty(), "no audit log shows a Secret");
     let mut shown = BTreeSet::new();
@@ -201,7 +201,7 @@ fn logs_events_and_conditions_contain_no_secret_values() {
         let text = String::from_utf8_lossy(&bytes);
         shown.extend(text.lines().filter(|line| has_word_of(line, &values)).map(str::to_owned));
     }
-    for entry in requests.iter().filter(|entry| is_for_users(entry)) {
+    for entry in REQUESTS.iter().filter(|entry| is_for_users(entry)) {
         each_text(&entry.request, &mut |text| {
             if has_word_of(text, &values) {
                 shown.insert(format!("{} {}: {text}", entry.resource, entry.name));
