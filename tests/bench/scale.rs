@@ -10,7 +10,7 @@
 #![allow(clippy::cast_precision_loss, reason = "what is measured is far less precise")]
 
 #[path = "../integration/installation/mod.rs"]
-#[allow(dead_code, reason = "the tests do more with it")]
+#[allow(dead_code, unused_imports, reason = "the tests do more with it")]
 mod installation;
 mod usage;
 

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use testbed::Options;
 
-use crate::installation::{Installation, Namespace, binary, eventually, get};
+use crate::installation::{Installation, Namespace, binary, delete_namespace, eventually, get};
 use crate::samples::{SMALL, converged, small};
 
 const KINDS: &str = "multigrescluster,toposerver,multiadmin,multiorch,multicell,multishard,deployment,statefulset,\
@@ -205,10 +205,10 @@ async fn metrics_show_that_deleted_clusters_are_forgotten() {
         let known = before.iter().find(|(name, _)| name == memory);
         assert!(known.is_some_and(|(_, count)| *count >= 30), "{memory}: {before:?}");
     }
-    namespace.kubectl().must(["delete", "namespace", &namespace.name, "--wait=false"]).await.unwrap();
+    delete_namespace(namespace.client(), &namespace.name).await;
     let nothing =
         || async { memory_sizes(&installation).await.iter().all(|(_, count)| *count == 0).then_some(()) };
-    // On a busy machine, Kubernetes takes minutes to delete so many pods.
+    // On a busy machine, Kubernetes takes minutes to delete so many objects.
     for _ in 0..2 {
         if eventually("nothing is remembered", nothing).await.is_ok() {
             break;

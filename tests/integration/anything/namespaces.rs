@@ -13,14 +13,14 @@ use tokio::time::timeout;
 use super::edits::cluster;
 use super::objects::{CLUSTERS, Requests, STATEFUL_SETS, path};
 use super::{create_cluster, create_namespace, operator};
-use crate::installation::{PATIENCE, eventually};
+use crate::installation::{PATIENCE, delete_namespace, eventually};
 
 /// Deletes namespaces in a random order, and returns how many of them are gone in the end.
 pub async fn delete_all(requests: &Requests, namespaces: &[String], seed: u64) -> usize {
     let mut order: Vec<&String> = namespaces.iter().collect();
     order.shuffle(&mut StdRng::seed_from_u64(seed));
     for namespace in &order {
-        requests.delete(&format!("/api/v1/namespaces/{namespace}"), "Background").await;
+        delete_namespace(requests.0.clone(), namespace).await;
     }
     let api: Api<Namespace> = Api::all(requests.0.clone());
     let mut going: FuturesUnordered<_> = order

@@ -90,7 +90,7 @@ impl World {
             }
             20..45 => {
                 let drift = *Drift::VARIANTS.choose(&mut self.rng).unwrap();
-                let within = Namespace { installation: &operator.installation, name: self.namespace.clone() };
+                let within = Namespace::named(&operator.installation, &self.namespace);
                 let code = drift.apply(requests, &within, &mut self.rng).await;
                 self.log.push(format!("{drift:?}: {code:?}"));
                 counts.count("drift", drift.into(), code.unwrap_or(404));

@@ -42,8 +42,7 @@ fn masked(text: &str) -> String {
 async fn the_transcript_is_up_to_date() {
     let installation = Installation::shared().await;
     // The output contains the name of the namespace.
-    installation.control_plane.kubectl().must(["create", "namespace", "shop"]).await.unwrap();
-    let namespace = Namespace { installation, name: "shop".to_owned() };
+    let namespace = Namespace::create(installation, "shop").await;
     namespace.apply(SMALL).await.unwrap();
     converged(&namespace, "small").await;
     let person = Person::of(&namespace);

@@ -1,26 +1,25 @@
 //! A control plane with a running operator, installed as users install it.
 
+mod namespace;
 mod replica;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::api::{ApiResource, DynamicObject, GetParams, TypeMeta};
-use kube::core::Request;
-use kube::{Client, Resource};
 use multigres_crds::schema;
 use testbed::evidence::Evidence;
-use testbed::{ControlPlane, Kubectl, Options, ProcessEnded};
+use testbed::{ControlPlane, Options, ProcessEnded};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::OnceCell;
 
+pub use self::namespace::{Namespace, delete_namespace};
 pub use self::replica::Replica;
 
 /// Namespace of the operator.
@@ -97,7 +96,7 @@ impl Installation {
     /// The installation that all tests share. They must change nothing outside their own namespaces.
     pub async fn shared() -> &'static Self {
         static SHARED: OnceCell<Installation> = OnceCell::const_new();
-        let options = Options { fake_nodes: 3, ..Options::default() };
+        let options = Options { fake_nodes: 3, endpoint_slices: true, ..Options::default() };
         SHARED.get_or_init(|| async { Self::start(options).await.expect("the operator starts") }).await
     }
 
@@ -257,8 +256,7 @@ impl Installation {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         self.assert_no_exit();
         let name = format!("{purpose}-{}", COUNT.fetch_add(1, Ordering::Relaxed));
-        self.control_plane.kubectl().must(["create", "namespace", &name]).await.unwrap();
-        Namespace { installation: self, name }
+        Namespace::create(self, &name).await
     }
 }
 
@@ -267,98 +265,6 @@ fn monitoring_crds() -> Vec<CustomResourceDefinition> {
     let definitions: Vec<serde_json::Value> =
         serde_saphyr::from_multiple(include_str!("../../chart/monitoring-crds.yaml")).unwrap();
     definitions.into_iter().map(|definition| serde_json::from_value(definition).unwrap()).collect()
-}
-
-/// The namespace of a single test.
-pub struct Namespace<'a> {
-    pub installation: &'a Installation,
-    pub name: String,
-}
-
-/// A shared installation is never dropped, so each test checks its operator at the end.
-impl Drop for Namespace<'_> {
-    fn drop(&mut self) {
-        self.installation.assert_no_exit();
-    }
-}
-
-impl Namespace<'_> {
-    pub fn client(&self) -> Client {
-        self.installation.control_plane.client()
-    }
-
-    pub fn kubectl(&self) -> Kubectl {
-        self.installation.control_plane.kubectl()
-    }
-
-    /// Runs kubectl in this namespace. Fails the test if the command fails.
-    pub async fn must(&self, args: &[&str]) -> String {
-        let args = ["-n", &self.name].into_iter().chain(args.iter().copied());
-        self.kubectl().must(args).await.unwrap()
-    }
-
-    /// Applies a manifest in this namespace, regardless of its own one. Returns the output of kubectl.
-    pub async fn apply(&self, manifest: &str) -> std::result::Result<String, String> {
-        self.with_input(&["apply", "-f", "-"], manifest).await
-    }
-
-    /// Runs kubectl with standard input in this namespace.
-    pub async fn with_input(&self, args: &[&str], input: &str) -> std::result::Result<String, String> {
-        let args = ["-n", &self.name].into_iter().chain(args.iter().copied());
-        let output = self.kubectl().run_with_stdin(args, input).await.unwrap();
-        if output.status.success() { Ok(output.stdout + &output.stderr) } else { Err(output.stderr) }
-    }
-
-    /// An object as JSON, or None if it does not exist.
-    pub async fn get(&self, kind: &str, name: &str) -> Option<serde_json::Value> {
-        let args = ["-n", &self.name, "get", kind, name, "-o", "json", "--ignore-not-found"];
-        let text = self.kubectl().must(args).await.unwrap();
-        serde_json::from_str(&text).ok()
-    }
-
-    /// Waits until an object meets a condition, and returns it.
-    pub async fn until(
-        &self,
-        kind: &str,
-        name: &str,
-        what: &str,
-        holds: impl Fn(&serde_json::Value) -> bool,
-    ) -> serde_json::Value {
-        // kubectl knows all names of kinds, but polling with it would take a fifth of the tests' CPU time.
-        let (client, path) = (self.client(), OnceLock::new());
-        let attempt = || async {
-            let object = if let Some(path) = path.get() {
-                read_again(&client, path, name).await?
-            } else {
-                let object = self.get(kind, name).await?;
-                path.get_or_init(|| collection_of(&object));
-                object
-            };
-            holds(&object).then_some(object)
-        };
-        match eventually(&format!("{kind} {name}: {what}"), attempt).await {
-            Ok(object) => object,
-            Err(error) => panic!("{error}; it is now {:#}", self.get(kind, name).await.unwrap_or_default()),
-        }
-    }
-}
-
-/// The path of the objects of one kind and namespace.
-fn collection_of(object: &serde_json::Value) -> Request {
-    let types: TypeMeta = serde_json::from_value(object.clone()).unwrap();
-    let resource = ApiResource::from_gvk(&types.try_into().unwrap());
-    Request::new(DynamicObject::url_path(&resource, object["metadata"]["namespace"].as_str()))
-}
-
-/// An object as kubectl prints it, or None if it does not exist.
-async fn read_again(client: &Client, collection: &Request, name: &str) -> Option<serde_json::Value> {
-    let request = collection.get(name, &GetParams::default()).unwrap();
-    let mut object: serde_json::Value = match client.request(request).await {
-        Err(kube::Error::Api(status)) if status.code == 404 => return None,
-        answer => answer.unwrap(),
-    };
-    object["metadata"].as_object_mut()?.remove("managedFields");
-    Some(object)
 }
 
 /// Repeats an attempt until it returns a value. The pauses grow, because the attempts of a long wait would take the

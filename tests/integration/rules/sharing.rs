@@ -27,9 +27,7 @@ pub async fn create_neighbor(namespace: &Namespace<'_>) {
 /// Creates a cluster in another namespace with the name of the valid one and a backup in a bucket, and waits until
 /// admission knows the backup.
 async fn create_namesake(namespace: &Namespace<'_>) {
-    let name = format!("{}-east", namespace.name);
-    namespace.kubectl().must(["create", "namespace", &name]).await.unwrap();
-    let other = Namespace { installation: namespace.installation, name };
+    let other = Namespace::create(namespace.installation, &format!("{}-east", namespace.name)).await;
     let in_bucket = edited(sound(), |c| backed_up(c, "east"));
     other.clusters().create(&in_bucket).await.allowed();
     let (clusters, in_bucket) = (&namespace.clusters().dry_run(), &in_bucket);

@@ -161,8 +161,9 @@ pub fn apiserver(state: &State, address: IpAddr, port: u16) -> anyhow::Result<Co
 }
 
 /// The built-in controllers, with higher limits for requests, so that tests do not wait for the client's
-/// throttling.
-pub fn controller_manager(state: &State, pods_run: bool) -> anyhow::Result<Command> {
+/// throttling. `omitted` names those that do not run.
+pub fn controller_manager(state: &State, omitted: &[&str]) -> anyhow::Result<Command> {
+    let controllers: Vec<String> = omitted.iter().map(|name| format!(",-{name}-controller")).collect();
     let mut command = command(&KUBE_CONTROLLER_MANAGER, state)?;
     command.args(client_flags(CONTROLLER_MANAGER_USER)).args([
         "--use-service-account-credentials=true",
@@ -170,8 +171,7 @@ pub fn controller_manager(state: &State, pods_run: bool) -> anyhow::Result<Comma
         "--root-ca-file=pki/ca.crt",
         "--cluster-signing-cert-file=pki/ca.crt",
         "--cluster-signing-key-file=pki/ca.key",
-        // Endpoints load the API server, which needs them only to forward requests to real pods.
-        if pods_run { "--controllers=*" } else { "--controllers=*,-endpoints-controller" },
+        &format!("--controllers=*{}", controllers.concat()),
         "--concurrent-namespace-syncs=20",
         "--pvclaimbinder-sync-period=2s",
     ]);

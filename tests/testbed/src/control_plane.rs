@@ -46,6 +46,8 @@ pub struct Options {
     pub fake_nodes: usize,
     /// Readiness of pods on fake nodes.
     pub pod_readiness: PodReadiness,
+    /// Give Services their `EndpointSlices`. They load the API server, and nothing routes by them.
+    pub endpoint_slices: bool,
     /// Use only IPv6 for the API server, Services and pods.
     pub ipv6: bool,
     /// Directory for all files. The default is a temporary one that is removed when the control plane is dropped.
@@ -61,6 +63,7 @@ impl Default for Options {
             crds: Vec::new(),
             fake_nodes: 0,
             pod_readiness: PodReadiness::Automatic,
+            endpoint_slices: false,
             ipv6: false,
             dir: None,
             audit_log: None,
@@ -109,7 +112,7 @@ impl ControlPlane {
         starting.start_apiserver(address.ip(), address.port()).await?;
         starting.define(&options.crds).await?;
         if options.controllers {
-            starting.start_controllers(Storage::Nowhere).await?;
+            starting.start_controllers(Storage::Nowhere, options.omitted_controllers()).await?;
         }
         if options.fake_nodes > 0 {
             starting.start_fake_nodes(options).await?;
@@ -150,11 +153,14 @@ impl ControlPlane {
         self.machine.wait_for(KUBE_APISERVER.name(), define(self.client(), crds)).await
     }
 
-    pub(crate) async fn start_controllers(&mut self, storage: Storage) -> anyhow::Result<()> {
-        let pods_run = !matches!(storage, Storage::Nowhere);
+    pub(crate) async fn start_controllers(
+        &mut self,
+        storage: Storage,
+        omitted: &[&str],
+    ) -> anyhow::Result<()> {
         self.machine.spawn(
             KUBE_CONTROLLER_MANAGER.name(),
-            components::controller_manager(self.machine.state(), pods_run)?,
+            components::controller_manager(self.machine.state(), omitted)?,
         )?;
         volumes::create_storage_classes(self.client(), &storage).await?;
         let provisioner = client_config(&self.machine.state().kubeconfig(PROVISIONER)).await?;
@@ -242,6 +248,11 @@ impl ControlPlane {
 impl Options {
     fn loopback(&self) -> IpAddr {
         if self.ipv6 { Ipv6Addr::LOCALHOST.into() } else { Ipv4Addr::LOCALHOST.into() }
+    }
+
+    /// The API server needs Endpoints only to forward requests to real pods.
+    fn omitted_controllers(&self) -> &'static [&'static str] {
+        if self.endpoint_slices { &["endpoints"] } else { &["endpoints", "endpointslice"] }
     }
 
     fn tools(&self) -> Vec<&'static Tool> {

@@ -210,7 +210,7 @@ impl Node {
         host.start_kubelet(&mut control_plane.machine)?;
         let coredns = components::coredns(control_plane.machine.state(), &options.domains)?;
         control_plane.machine.spawn(COREDNS.name(), coredns)?;
-        control_plane.start_controllers(storage).await?;
+        control_plane.start_controllers(storage, &[]).await?;
 
         let (client, machine) = (control_plane.client(), &mut control_plane.machine);
         host.takes_pods(machine, client).await?;
