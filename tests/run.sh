@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # The phases of `make test`, and the minutes of each: run.sh CARGO TEST ARGUMENTS...
 #
-# A failed build ends the run. After a failed test, the other phases still run. Only builds overlap, because
-# tests with time limits fail if they get too little CPU time.
+# A failed build of the operator ends the run. After any other failure, the remaining phases still run. Work beside the
+# real node gets only the CPU time that the node leaves, because its scenarios have time limits.
 # shellcheck disable=SC2317,SC2329 # `phase` calls the functions.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -10,6 +10,9 @@ cd "$(dirname "$0")/.." || exit
 cargo_test=("$@")
 logs=${CARGO_TARGET_DIR:-target}/tmp
 phases=$logs/phases.txt
+# A control group for that work, in version 1 or 2. A nice value would not count against pods, which have their own groups.
+idle=/sys/fs/cgroup/cpu/make-test-$$
+[[ -d ${idle%/*} ]] || idle=/sys/fs/cgroup/make-test-$$
 
 # Runs a command, and adds its name, time and result to the table of phases.
 phase() {
@@ -31,7 +34,7 @@ finish() {
     # A phase that was killed has no line, so the successful ones are counted.
     local result=FAILED
     if (($(grep -c ' ok$' "$phases") == $(grep -c '^ *phase "' tests/run.sh))); then result=passed; fi
-    printf '\n%-46s %5s\n' "phase (indented: beside the next one)" min
+    printf '\n%-46s %5s\n' "phase (indented: can run beside the next one)" min
     cat "$phases"
     echo "make test $result in $(minutes $SECONDS) minutes; $(grep -s '^e2e: ' "$logs/e2e.log" || echo 'e2e: not run')"
     [[ $result == passed ]]
@@ -47,13 +50,33 @@ other_programs() {
         grep -vx -e --test=e2e -e --test=integration -e --test=testbed
 }
 
-without_cluster() {
+# The tests without an API server that start PostgreSQL, and so have time limits.
+postgresql=(import:: differential::)
+
+without_time_limits() {
     local programs
     mapfile -t programs < <(other_programs)
-    ((${#programs[@]} > 0)) && "${cargo_test[@]}" --no-fail-fast --lib --bins "${programs[@]}"
+    ((${#programs[@]} > 0)) && "${cargo_test[@]}" --no-fail-fast --bins "${programs[@]}" -- "${postgresql[@]/#/--skip=}"
 }
 
 e2e() { "${cargo_test[@]}" --test e2e 2>&1 | tee "$logs/e2e.log"; }
+
+# The phases that can wait for CPU time.
+patient_phases() {
+    phase "  build the other tests" "${cargo_test[@]}" --no-run --tests
+    phase "  clippy" target clippy
+    phase "  tests without time limits" without_time_limits
+}
+
+# Fails without root, and before Linux 5.15.
+create_idle_group() { mkdir "$idle" && [[ -f $idle/cpu.idle ]] && echo 1 >"$idle/cpu.idle"; }
+
+beside_e2e() {
+    echo "$BASHPID" >"$idle/cgroup.procs" || return
+    # The scenarios need cargo's lock of the target directory first.
+    until grep -qs '^running\|^error' "$logs/e2e.log"; do sleep 1; done
+    patient_phases
+}
 
 # The operator's requests in all tests against its permissions, and its logs for readable messages without passwords.
 conduct() {
@@ -65,20 +88,28 @@ conduct() {
 
 # Background jobs ignore Ctrl-C.
 trap 'kill 0' INT
+trap 'rmdir "$idle" 2>/dev/null' EXIT
 mkdir -p "$logs"
-rm -rf "$logs/evidence" "$logs/e2e.log" "$phases"
+rm -rf "$logs/evidence" "$logs"/{e2e,beside-e2e}.log "$phases"
 
 phase "format, testbed, shellcheck" target format-check shellcheck || finish
 
 phase "  programs and images" "${CARGO_TARGET_DIR:-target}/debug/testbed" build --clients ${TESTBED_REAL:+--real} &
 building=$!
-phase "build the operator" "${cargo_test[@]}" --no-run --test e2e --lib || finish
+phase "build the operator" "${cargo_test[@]}" --no-run --test e2e || finish
 wait "$building" || finish
 
-phase "build the other tests" "${cargo_test[@]}" --no-run --tests || finish
-phase "clippy" target clippy
-phase "unit tests, and tests without an API server" without_cluster
+if [[ -n ${TESTBED_REAL:-} ]] && create_idle_group 2>/dev/null; then
+    beside_e2e >"$logs/beside-e2e.log" 2>&1 &
+else
+    patient_phases
+fi
 phase "scenarios on a real node" e2e
+wait
+cat "$logs/beside-e2e.log" 2>/dev/null
+
+phase "unit tests" "${cargo_test[@]}" --no-fail-fast --lib
+phase "tests with PostgreSQL" "${cargo_test[@]}" --test offline -- "${postgresql[@]}"
 phase "tests of the testbed" "${cargo_test[@]}" --test testbed
 phase "integration tests" target integration
 phase "conduct in all tests" conduct
