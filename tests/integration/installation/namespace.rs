@@ -3,16 +3,20 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
+use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::{self as core, Pod};
 use kube::api::{
     ApiResource, DeleteParams, DynamicObject, GetParams, ListParams, ObjectMeta, PostParams, TypeMeta,
 };
-use kube::core::Request;
-use kube::{Api, Client, Resource};
+use kube::core::{PartialObjectMeta, Request};
+use kube::{Api, Client, Resource, ResourceExt};
 use serde_json::Value;
 use testbed::Kubectl;
 
 use super::{Installation, eventually};
+
+/// Number of pods that are deleted at the same time.
+const AT_ONCE: usize = 8;
 
 /// The names of kinds that kubectl has resolved. It knows all of them, but each start costs more CPU time than dozens of
 /// requests.
@@ -122,6 +126,9 @@ impl Kind {
 /// because Kubernetes deletes all remaining ones again and again.
 pub async fn delete_namespace(client: Client, name: &str) {
     Api::<core::Namespace>::all(client.clone()).delete(name, &DeleteParams::default()).await.unwrap();
-    let now = DeleteParams::default().grace_period(0);
-    Api::<Pod>::namespaced(client, name).delete_collection(&now, &ListParams::default()).await.unwrap();
+    let (pods, now) = (Api::<Pod>::namespaced(client, name), DeleteParams::default().grace_period(0));
+    // One request for all of them could exceed the API server's time limit. The kubelets end those that fail here.
+    let end = async |pod: PartialObjectMeta<Pod>| drop(pods.delete(&pod.name_any(), &now).await);
+    let listed = pods.list_metadata(&ListParams::default()).await.unwrap();
+    stream::iter(listed).for_each_concurrent(AT_ONCE, end).await;
 }
