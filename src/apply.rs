@@ -122,6 +122,14 @@ pub struct Applied {
     pub outcome: Outcome,
     /// Fields that differ from the manifest, but that Kubernetes does not allow to change.
     pub immutable: Vec<String>,
+    /// Generation of the object at the API server. None if no request was needed, or if its kind has none.
+    pub generation: Option<i64>,
+}
+
+impl Applied {
+    fn new(outcome: Outcome, immutable: Vec<String>, live: &Value) -> Self {
+        Self { outcome, immutable, generation: live["metadata"]["generation"].as_i64() }
+    }
 }
 
 /// An object that is being applied.
@@ -179,7 +187,7 @@ impl Applier {
         if let (Cached::Present(seen), Some(verified)) = (cached, verified)
             && verified == (Digests { desired: object.digest, live: seen.content })
         {
-            return Ok(Applied { outcome: Outcome::Unchanged, immutable: Vec::new() });
+            return Ok(Applied { outcome: Outcome::Unchanged, immutable: Vec::new(), generation: None });
         }
         let desired = with_owner(manifest, owner);
         let is_new = matches!(cached, Cached::Absent) && verified.is_none();
@@ -187,7 +195,7 @@ impl Applier {
             Found::Created(created) => {
                 self.remember_equal(&object, &created);
                 self.created.insert(&owner.uid, Instant::now());
-                Ok(Applied { outcome: Outcome::Created, immutable: Vec::new() })
+                Ok(Applied::new(Outcome::Created, Vec::new(), &created))
             }
             Found::Live(live) => {
                 check_owner(&object.key, manifest, owner, &live)?;
@@ -212,7 +220,7 @@ impl Applier {
         let drift = Drift::between(&desired, &live, MANAGER);
         if drift.is_none() {
             self.remember_comparison(object, &live, &immutable);
-            return Ok(Applied { outcome: Outcome::Unchanged, immutable });
+            return Ok(Applied::new(Outcome::Unchanged, immutable, &live));
         }
         if self.was_reverted(object, &live)
             && let Some(error) = self.would_differ(api, key, &desired).await?
@@ -227,7 +235,7 @@ impl Applier {
             return Err(reverted_by_others(key, &rest, &fixed));
         }
         self.remember_comparison(object, &fixed, &immutable);
-        Ok(Applied { outcome: reverted.map_or(Outcome::Updated, Outcome::Reverted), immutable })
+        Ok(Applied::new(reverted.map_or(Outcome::Updated, Outcome::Reverted), immutable, &fixed))
     }
 
     /// Deletes an object that is no longer wanted, unless it was replaced by another one with the same name.

@@ -24,7 +24,7 @@ use multigres_crds::{children_by, labels};
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::knowledge::footprint::{Conflict, Neighbor};
 
-use super::child::objects::apply;
+use super::child::objects::{Application, apply};
 use super::child::{finalizer, topology};
 use super::context::{Context, Error};
 use super::runtime::controller::Controlled;
@@ -98,7 +98,7 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     let mut manifests = build::manifests(&children);
     manifests.extend(build::pod_monitor(&cluster));
     let mut troubles = conflicts(&cluster, &cx.cluster_index);
-    let mut uncached = Vec::new();
+    let mut applied = Application::default();
     if paused(&cluster) {
         troubles.extend(pause_children(&cx, &uid).await);
     } else if troubles.is_empty() {
@@ -111,14 +111,13 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
             let monitors_known = cx.objects.is_complete(POD_MONITOR);
             let may_be_applied =
                 |manifest: &&Manifest| monitors_known || manifest.resource.kind != POD_MONITOR;
-            let applied = apply(cluster.as_ref(), &cx, manifests.iter().filter(may_be_applied)).await;
-            uncached = applied.uncached;
-            troubles.extend(applied.troubles);
+            applied = apply(cluster.as_ref(), &cx, manifests.iter().filter(may_be_applied)).await;
+            troubles.append(&mut applied.troubles);
             troubles.extend(prune(&cluster, &cx, &manifests, &uid).await);
             troubles.extend(kept_parts::trouble(&kept));
         }
     }
-    let mut view = view(&cluster, &cx, &children, &manifests, &troubles, &uncached).await;
+    let mut view = view(&cluster, &cx, &children, &manifests, &troubles, &applied).await;
     let manages_shards = resolve::section_is_managed(&cluster.spec, ChildKind::MultiShard);
     let shards = if manages_shards { &children.shards } else { &view.children.shards };
     let sharing = shared_gateways::reconcile(&cluster, &cx, shards).await;
@@ -129,11 +128,9 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     let status_delay = write_status(&cluster, &cx, &view).await?;
     // Changes of an external etcd trigger no reconciliation, so it is polled.
     let external_poll = (!view.topology_managed).then_some(POLL_INTERVAL);
-    let next_poll =
-        [external_poll, bring_up_ends, sharing.next_poll, window_opens, status_delay, cache_poll(&uncached)]
-            .into_iter()
-            .flatten()
-            .min();
+    let cache_poll = cache_poll(&applied.uncached);
+    let polls = [external_poll, bring_up_ends, sharing.next_poll, window_opens, status_delay, cache_poll];
+    let next_poll = polls.into_iter().flatten().min();
     Ok(Some(cx.next_reconciliation(Kind::Cluster, &uid, &troubles, next_poll)))
 }
 
@@ -288,7 +285,7 @@ async fn view(
     children: &Children,
     manifests: &[Manifest],
     troubles: &[Trouble],
-    uncached: &[ObjectKey],
+    applied: &Application,
 ) -> ClusterView {
     let topology_managed = resolve::topology_is_managed(&cluster.spec);
     let (external_topology, out_of_space) = if topology_managed {
@@ -296,8 +293,8 @@ async fn view(
     } else {
         topology::observe_external(cx, cluster, &resolve::global_topology(cluster)).await
     };
-    let existing = ExistingChildren { cluster, stores: &cx.stores, desired: children, uncached };
-    let is_missing = |key: &ObjectKey| cx.objects.get(key).is_none() && !uncached.contains(key);
+    let existing = ExistingChildren { cluster, stores: &cx.stores, desired: children, applied };
+    let is_missing = |key: &ObjectKey| cx.objects.get(key).is_none() && !applied.uncached.contains(key);
     let keys = manifests.iter().map(Manifest::key).filter(|key| ChildKind::named(&key.kind).is_some());
     let missing = keys.filter(is_missing);
     let own_cells = children.cells.iter().filter(|cell| cell.spec.unit.is_none());
@@ -339,8 +336,8 @@ struct ExistingChildren<'a> {
     stores: &'a Stores,
     /// The children of the managed sections.
     desired: &'a Children,
-    /// Objects that were just created and may not be cached yet.
-    uncached: &'a [ObjectKey],
+    /// The writes that the caches may not show yet.
+    applied: &'a Application,
 }
 
 impl ExistingChildren<'_> {
@@ -362,12 +359,14 @@ impl ExistingChildren<'_> {
         self.desired.all::<K>().filter_map(|child| self.cached(child)).collect()
     }
 
-    /// The cached state of a child. If the child was just created and is not cached yet, its desired state.
+    /// The cached state of a child. If the child was just created and is not cached yet, its desired state. The
+    /// generation is the newest known one, so that a status from before an update does not count as current.
     fn cached<K: StoredKind + Clone>(&self, child: &K) -> Option<K> {
-        find(self.stores.of::<K>(), Some(child)).or_else(|| {
-            let mut created = child.clone();
-            created.meta_mut().generation = Some(1);
-            self.uncached.contains(&ObjectKey::of(child)).then_some(created)
-        })
+        let key = ObjectKey::of(child);
+        let created = || self.applied.uncached.contains(&key).then(|| child.clone());
+        let mut found = find(self.stores.of::<K>(), Some(child)).or_else(created)?;
+        let written = self.applied.generations.get(&key).copied().unwrap_or(1);
+        found.meta_mut().generation = found.meta().generation.max(Some(written));
+        Some(found)
     }
 }

@@ -231,8 +231,8 @@ where
     }
 }
 
-/// Records the events of a watch in `objects`, after `keep` has stored them. Changes are sent only after that, so
-/// that a controller which is triggered by one finds the new state.
+/// Records the events of a watch in `objects`, after `keep` has stored them, so that a store is never older than
+/// `objects`. Changes are sent only after that, so that a controller which is triggered by one finds the new state.
 fn recorded<T: Send + 'static>(
     events: BoxStream<'static, watcher::Result<Event<Value>>>,
     kind: String,
@@ -242,13 +242,9 @@ fn recorded<T: Send + 'static>(
 ) -> impl Stream<Item = watcher::Result<T>> + Send + 'static {
     let mut notes = Notes { kind, objects, listed: HashSet::new() };
     events.filter_map(move |event| {
-        let to_send: Vec<Change> = event.iter().flat_map(|event| notes.record(event)).collect();
-        let is_complete = matches!(event, Ok(Event::InitDone));
+        let projected = event.as_ref().ok().map(|event| notes.project(event));
         let kept = event.map(&mut keep).transpose();
-        if is_complete {
-            notes.objects.mark_complete(&notes.kind);
-        }
-        for change in to_send {
+        for change in projected.into_iter().flat_map(|event| notes.record(event)) {
             // The receiver exists until the process ends.
             let _ = changes.unbounded_send(change);
         }
@@ -300,28 +296,37 @@ struct Notes {
 }
 
 impl Notes {
-    fn record(&mut self, event: &Event<Value>) -> Vec<Change> {
+    fn project(&self, event: &Event<Value>) -> Event<(ObjectKey, Observed)> {
+        let project = |object: &Value| (self.key(object), Observed::project(object));
+        match event {
+            Event::Apply(object) => Event::Apply(project(object)),
+            Event::Delete(object) => Event::Delete(project(object)),
+            Event::InitApply(object) => Event::InitApply(project(object)),
+            Event::Init => Event::Init,
+            Event::InitDone => Event::InitDone,
+        }
+    }
+
+    fn record(&mut self, event: Event<(ObjectKey, Observed)>) -> Vec<Change> {
         match event {
             Event::Init => {
                 self.listed.clear();
                 Vec::new()
             }
-            Event::InitApply(object) => {
-                self.listed.insert(self.key(object));
-                vec![self.put(object)]
+            Event::InitApply((key, observed)) => {
+                self.listed.insert(key.clone());
+                vec![self.objects.put(key, observed)]
             }
-            Event::Apply(object) => vec![self.put(object)],
-            Event::Delete(object) => vec![self.objects.remove(self.key(object))],
+            Event::Apply((key, observed)) => vec![self.objects.put(key, observed)],
+            Event::Delete((key, _)) => vec![self.objects.remove(key)],
             Event::InitDone => {
                 let listed = std::mem::take(&mut self.listed);
                 let gone = self.objects.keys_of(&self.kind).into_iter().filter(|key| !listed.contains(key));
-                gone.map(|key| self.objects.remove(key)).collect()
+                let changes = gone.map(|key| self.objects.remove(key)).collect();
+                self.objects.mark_complete(&self.kind);
+                changes
             }
         }
-    }
-
-    fn put(&self, object: &Value) -> Change {
-        self.objects.put(self.key(object), Observed::project(object))
     }
 
     fn key(&self, object: &Value) -> ObjectKey {
@@ -454,17 +459,28 @@ mod tests {
         }
     }
 
+    #[tokio::test]
+    async fn an_object_is_stored_before_it_is_recorded() {
+        let (objects, (changes, _received)) = (Arc::new(Objects::default()), unbounded());
+        let shared = objects.clone();
+        let count_recorded = move |_| Some(shared.keys_of("ConfigMap").len());
+        let events = futures::stream::iter(["a", "b"].map(|name| Ok(Event::Apply(object(name))))).boxed();
+        let counts = recorded(events, "ConfigMap".to_owned(), objects, changes, count_recorded);
+        assert_eq!(counts.map(Result::unwrap).collect::<Vec<_>>().await, [0, 1]);
+    }
+
     #[test]
     fn a_new_list_removes_missing_objects() {
         let objects = Arc::new(Objects::default());
         let mut notes =
             Notes { kind: "ConfigMap".to_owned(), objects: objects.clone(), listed: HashSet::new() };
+        let mut record = |event| notes.record(notes.project(&event));
         for name in ["a", "b"] {
-            notes.record(&Event::Apply(object(name)));
+            record(Event::Apply(object(name)));
         }
-        notes.record(&Event::Init);
-        notes.record(&Event::InitApply(object("b")));
-        let changes = notes.record(&Event::InitDone);
+        record(Event::Init);
+        record(Event::InitApply(object("b")));
+        let changes = record(Event::InitDone);
         assert_eq!(changes.len(), 1);
         assert!(changes[0].after.is_none() && changes[0].before.is_some());
         assert!(objects.get(&ObjectKey::new("ConfigMap", "n", "a")).is_none());

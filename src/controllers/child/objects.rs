@@ -1,5 +1,7 @@
 //! Applies the objects of an owner, and deletes those that the owner no longer wants.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::api::core::v1::Pod;
 use kube::Resource;
 use kube::api::{ApiResource, Patch};
@@ -26,6 +28,8 @@ pub struct Application {
     pub failed: Vec<ObjectKey>,
     /// Objects that exist although the caches do not contain them yet.
     pub uncached: Vec<ObjectKey>,
+    /// Generations that the API server has reported. The caches may still show older ones.
+    pub generations: BTreeMap<ObjectKey, i64>,
 }
 
 impl Application {
@@ -55,7 +59,8 @@ where
             continue;
         }
         match cx.applier.ensure(manifest, &reference, seen.as_ref().into()).await {
-            Ok(Applied { outcome, immutable }) => {
+            Ok(Applied { outcome, immutable, generation }) => {
+                result.generations.extend(generation.map(|generation| (key.clone(), generation)));
                 if immutable.is_empty() {
                     result.troubles.extend(volumes::catch_up(cx, manifest).await.err());
                 } else {
