@@ -13,6 +13,8 @@ mod error;
 mod immutable;
 mod patches;
 mod requests;
+#[cfg(test)]
+mod tests;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
@@ -122,13 +124,32 @@ pub struct Applied {
     pub outcome: Outcome,
     /// Fields that differ from the manifest, but that Kubernetes does not allow to change.
     pub immutable: Vec<String>,
-    /// Generation of the object at the API server. None if no request was needed, or if its kind has none.
-    pub generation: Option<i64>,
+    /// Version of the object at the API server. None if no request was needed.
+    pub version: Option<Version>,
 }
 
 impl Applied {
     fn new(outcome: Outcome, immutable: Vec<String>, live: &Value) -> Self {
-        Self { outcome, immutable, generation: live["metadata"]["generation"].as_i64() }
+        Self { outcome, immutable, version: Some(Version::of(live)) }
+    }
+}
+
+/// Identifies the spec of an object.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Version {
+    /// Uid of the object.
+    pub uid: String,
+    /// Its generation, if its kind has one.
+    pub generation: Option<i64>,
+}
+
+impl Version {
+    fn of(object: &Value) -> Self {
+        let metadata = &object["metadata"];
+        Self {
+            uid: metadata["uid"].as_str().unwrap_or_default().to_owned(),
+            generation: metadata["generation"].as_i64(),
+        }
     }
 }
 
@@ -144,7 +165,7 @@ struct WantedObject<'a> {
 impl WantedObject<'_> {
     /// Digests of the manifest and of the object at the API server.
     fn compared_with(&self, live: &Value) -> Digests {
-        Digests { desired: self.digest, live: content(live) }
+        Digests { desired: Some(self.digest), live: content(live) }
     }
 }
 
@@ -185,22 +206,23 @@ impl Applier {
         };
         let verified = self.verified.get(&owner.uid, &object.key);
         if let (Cached::Present(seen), Some(verified)) = (cached, verified)
-            && verified == (Digests { desired: object.digest, live: seen.content })
+            && verified == (Digests { desired: Some(object.digest), live: seen.content })
         {
-            return Ok(Applied { outcome: Outcome::Unchanged, immutable: Vec::new(), generation: None });
+            return Ok(Applied { outcome: Outcome::Unchanged, immutable: Vec::new(), version: None });
         }
         let desired = with_owner(manifest, owner);
         let is_new = matches!(cached, Cached::Absent) && verified.is_none();
         match self.get_or_create(&object.api, &object.key, &desired, is_new).await? {
             Found::Created(created) => {
-                self.remember_equal(&object, &created);
+                self.remember_comparison(&object, &created, &[]);
                 self.created.insert(&owner.uid, Instant::now());
                 Ok(Applied::new(Outcome::Created, Vec::new(), &created))
             }
             Found::Live(live) => {
                 check_owner(&object.key, manifest, owner, &live)?;
                 // If the manifest is the same as before, somebody else has changed the object.
-                let is_same_manifest = verified.is_some_and(|verified| verified.desired == object.digest);
+                let is_same_manifest =
+                    verified.is_some_and(|verified| verified.desired == Some(object.digest));
                 self.update(&object, desired, live, is_same_manifest).await
             }
         }
@@ -338,11 +360,8 @@ impl Applier {
     /// Remembers the result of a comparison. An object with an immutable difference is compared each time, because
     /// the difference is part of the status.
     fn remember_comparison(&self, object: &WantedObject<'_>, live: &Value, immutable: &[String]) {
-        if immutable.is_empty() {
-            self.remember_equal(object, live);
-        } else {
-            self.verified.remove(object.owner_uid, &object.key);
-        }
+        let desired = immutable.is_empty().then_some(object.digest);
+        self.verified.insert(object.owner_uid, &object.key, Digests { desired, live: content(live) });
     }
 
     /// True if the cached state of an object is at least as new as our last write.
@@ -353,7 +372,8 @@ impl Applier {
 
     /// True if an object has not changed since it was last applied for this owner.
     pub fn is_unchanged(&self, owner_uid: &str, key: &ObjectKey, seen: &Observed) -> bool {
-        self.verified.get(owner_uid, key).is_some_and(|verified| verified.live == seen.content)
+        let verified = self.verified.get(owner_uid, key);
+        verified.is_some_and(|verified| verified.desired.is_some() && verified.live == seen.content)
     }
 
     /// True if an object that the caches lack was most likely just created from this manifest. The caller must check
@@ -363,7 +383,7 @@ impl Applier {
             && self
                 .verified
                 .get(owner_uid, &manifest.key())
-                .is_some_and(|verified| verified.desired == digest(manifest))
+                .is_some_and(|verified| verified.desired == Some(digest(manifest)))
     }
 
     /// Records that an owner has lost an object, so that it is recreated at once.
@@ -376,11 +396,6 @@ impl Applier {
     pub fn keep_only(&self, owner_uid: &str, wanted: &[ObjectKey]) {
         self.verified.keep_only(owner_uid, wanted);
         self.reverted.keep_only(owner_uid, wanted);
-    }
-
-    /// Remembers that an object matches its manifest.
-    fn remember_equal(&self, object: &WantedObject<'_>, live: &Value) {
-        self.verified.insert(object.owner_uid, &object.key, object.compared_with(live));
     }
 
     fn forget_observed(&self, observed: &Observed, key: &ObjectKey) {

@@ -9,8 +9,8 @@ use crate::observe::ObjectKey;
 /// Digests of the two states of an object that were compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Digests {
-    /// Digest of the manifest.
-    pub desired: u64,
+    /// Digest of the manifest. None if the object still differs from it in an immutable field.
+    pub desired: Option<u64>,
     /// Digest of the object as it was at the API server.
     pub live: u64,
 }
@@ -71,7 +71,7 @@ mod tests {
         let keys = [("Service", "a"), ("Service", "b"), ("Secret", "b")];
         let keys = keys.map(|(kind, name)| ObjectKey::new(kind, "ns", name));
         for key in &keys {
-            comparisons.insert("owner", key, Digests { desired: 1, live: 2 });
+            comparisons.insert("owner", key, Digests { desired: Some(1), live: 2 });
         }
         comparisons.keep_only("owner", &keys[..1]);
         assert_eq!(keys.map(|key| comparisons.get("owner", &key).is_some()), [true, false, true]);

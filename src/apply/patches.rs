@@ -6,7 +6,7 @@ use multigres_crds::labels;
 use multigres_crds::v1alpha1::Retention;
 use serde_json::{Value, json};
 
-use super::{Applier, ApplyError, MANAGER};
+use super::{Applier, ApplyError, MANAGER, Version, raw};
 use crate::observe::{ObjectKey, Observed};
 
 /// Field of a StatefulSet that decides if the claims of removed pods are kept.
@@ -32,7 +32,7 @@ impl Applier {
             "ownerReferences": others,
             "labels": { labels::MANAGED: "false" },
         }});
-        self.merge(&api, key, "release", patch).await
+        self.merge(&api, key, "release", patch).await.map(drop)
     }
 
     /// Sets the replicas of a StatefulSet that is no longer wanted. Its volumes are kept if its policy keeps them
@@ -41,23 +41,24 @@ impl Applier {
         self.forget_observed(observed, key);
         let api = self.api(&ApiResource::erase::<StatefulSet>(&()), &key.namespace);
         let Some(live) = self.live(&api, key).await? else { return Ok(()) };
-        self.merge(&api, key, "scale", scale_patch(&live, replicas)).await
+        self.merge(&api, key, "scale", scale_patch(&live, replicas)).await.map(drop)
     }
 
-    /// Marks a child as paused, so that its controller writes nothing. Changes nothing else.
+    /// Marks a child as paused, so that its controller writes nothing. Changes nothing else. Returns its version,
+    /// or None if it does not exist.
     pub async fn pause(
         &self,
         resource: &ApiResource,
         key: &ObjectKey,
         owner_uid: &str,
-    ) -> Result<(), ApplyError> {
+    ) -> Result<Option<Version>, ApplyError> {
         self.verified.remove(owner_uid, key);
         let api = self.api(resource, &key.namespace);
-        let live = self.live(&api, key).await?;
-        if live.is_none_or(|live| live["spec"]["paused"] == true) {
-            return Ok(());
+        let Some(mut live) = self.live(&api, key).await? else { return Ok(None) };
+        if live["spec"]["paused"] != true {
+            live = self.merge(&api, key, "pause", json!({ "spec": { "paused": true } })).await?;
         }
-        self.merge(&api, key, "pause", json!({ "spec": { "paused": true } })).await
+        Ok(Some(Version::of(&live)))
     }
 
     /// Changes some fields of an object. The name of the field manager ends with the purpose.
@@ -67,10 +68,10 @@ impl Applier {
         key: &ObjectKey,
         purpose: &str,
         patch: Value,
-    ) -> Result<(), ApplyError> {
+    ) -> Result<Value, ApplyError> {
         let manager = Some(format!("{MANAGER}-{purpose}"));
         let params = PatchParams { field_manager: manager, ..PatchParams::default() };
-        self.call(key, api.patch(&key.name, &params, &Patch::Merge(patch))).await.map(|_| ())
+        self.call(key, api.patch(&key.name, &params, &Patch::Merge(patch))).await.map(raw)
     }
 }
 

@@ -100,7 +100,8 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     let mut troubles = conflicts(&cluster, &cx.cluster_index);
     let mut applied = Application::default();
     if paused(&cluster) {
-        troubles.extend(pause_children(&cx, &uid).await);
+        applied = pause_children(&cx, &uid).await;
+        troubles.append(&mut applied.troubles);
     } else if troubles.is_empty() {
         let waits = changes.as_ref().is_some_and(ChangesStatus::are_waiting);
         let held = if waits { &children.cell_topo_servers[..] } else { &[] };
@@ -168,16 +169,16 @@ fn conflicts(cluster: &MultigresCluster, cluster_index: &ClusterIndex) -> Vec<Tr
 }
 
 /// Pauses the children of a paused cluster, which is the only write in this state.
-async fn pause_children(cx: &Context, uid: &str) -> Vec<Trouble> {
-    let mut troubles = Vec::new();
+async fn pause_children(cx: &Context, uid: &str) -> Application {
+    let mut result = Application::default();
     for (key, _) in cx.objects.controlled_by(uid) {
-        if let Some(kind) = ChildKind::named(&key.kind)
-            && let Err(error) = cx.applier.pause(&kind.resource(), &key, uid).await
-        {
-            troubles.push(Trouble::from(&error));
+        let Some(kind) = ChildKind::named(&key.kind) else { continue };
+        match cx.applier.pause(&kind.resource(), &key, uid).await {
+            Ok(version) => result.versions.extend(version.map(|version| (key, version))),
+            Err(error) => result.troubles.push(Trouble::from(&error)),
         }
     }
-    troubles
+    result
 }
 
 /// Deletes objects that the cluster controls but no longer wants. Children whose section is no longer managed are
@@ -363,10 +364,12 @@ impl ExistingChildren<'_> {
     /// generation is the newest known one, so that a status from before an update does not count as current.
     fn cached<K: StoredKind + Clone>(&self, child: &K) -> Option<K> {
         let key = ObjectKey::of(child);
-        let created = || self.applied.uncached.contains(&key).then(|| child.clone());
-        let mut found = find(self.stores.of::<K>(), Some(child)).or_else(created)?;
-        let written = self.applied.generations.get(&key).copied().unwrap_or(1);
-        found.meta_mut().generation = found.meta().generation.max(Some(written));
+        let live = self.applied.versions.get(&key);
+        let is_same_object = |found: &K| live.is_none_or(|live| live.uid == found.uid_str());
+        let created = || (live.is_some() || self.applied.uncached.contains(&key)).then(|| child.clone());
+        let mut found = find(self.stores.of::<K>(), Some(child)).filter(is_same_object).or_else(created)?;
+        let generation = live.map_or(Some(1), |live| live.generation);
+        found.meta_mut().generation = found.meta().generation.max(generation);
         Some(found)
     }
 }

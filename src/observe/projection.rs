@@ -143,10 +143,10 @@ pub fn content(object: &Value) -> u64 {
     hasher.finish()
 }
 
-/// Hashes the metadata that appliers set, and the uid. The order of fields does not matter, because it differs
-/// between the API server and the types of Kubernetes.
+/// Hashes the metadata that appliers set, the uid, and the generation, which tells a restored spec from the original.
+/// The order of fields does not matter, because it differs between the API server and the types of Kubernetes.
 fn hash_metadata(metadata: &Value, hasher: &mut DefaultHasher) {
-    for key in ["labels", "ownerReferences", "uid"] {
+    for key in ["labels", "ownerReferences", "uid", "generation"] {
         metadata.get(key).hash(hasher);
     }
     let annotations = metadata["annotations"].as_object().into_iter().flatten();
@@ -216,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_digest_covers_only_editable_content() {
+    fn the_digest_changes_only_with_edits() {
         let object = |edit: fn(&mut Value)| {
             let mut object = json!({
                 "apiVersion": "apps/v1", "kind": "Deployment",
@@ -232,6 +232,7 @@ mod tests {
         assert_eq!(original, object(|o| o["metadata"]["annotations"][TEMPLATE_NUMBER] = "1".into()));
         assert_ne!(original, object(|o| o["metadata"]["annotations"]["a"] = "1".into()));
         assert_ne!(original, object(|o| o["spec"]["replicas"] = 2.into()));
+        assert_ne!(original, object(|o| o["metadata"]["generation"] = 3.into()));
         assert_ne!(original, object(|o| o["metadata"]["labels"]["a"] = "c".into()));
         assert_ne!(original, object(|o| o["data"] = json!({ "a": "b" })));
     }

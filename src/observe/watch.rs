@@ -231,8 +231,8 @@ where
     }
 }
 
-/// Records the events of a watch in `objects`, after `keep` has stored them, so that a store is never older than
-/// `objects`. Changes are sent only after that, so that a controller which is triggered by one finds the new state.
+/// Records the events of a watch in `objects`, after `keep` has stored them, so that `objects` is not ahead of a
+/// store. Changes are sent only after that, so that a controller which is triggered by one finds the new state.
 fn recorded<T: Send + 'static>(
     events: BoxStream<'static, watcher::Result<Event<Value>>>,
     kind: String,

@@ -1,12 +1,12 @@
 //! The status reports each missing or unready object only at the component that it belongs to.
 
 mod documentation;
+mod stale_caches;
 
-use multigres_crds::kind::ChildKind;
 use serde_json::Value;
-use testbed::{Answer, Options, PodReadiness, Proxy, set_pod_ready};
+use testbed::{Options, PodReadiness, set_pod_ready};
 
-use crate::installation::{Installation, Namespace, PATIENCE};
+use crate::installation::{Installation, Namespace};
 use crate::samples::{SMALL, condition, converged, small};
 
 /// A component of the cluster, by the label of its pods, and its place in the status.
@@ -138,40 +138,6 @@ async fn a_changed_shard_waits_for_the_topology() {
     assert_eq!(shard["status"]["rollout"]["total"], 3);
     wait_for(&namespace, "AwaitingTopology", waits).await;
     assert_eq!(pods(&namespace, "multipooler").await, before, "no pod of a shard is replaced");
-}
-
-#[tokio::test]
-async fn a_change_is_not_reported_as_done_while_the_caches_lack_it() {
-    let installation = Installation::start(Options { fake_nodes: 3, ..Options::default() }).await.unwrap();
-    let proxy = Proxy::start(installation.operator_kubeconfig()).await.unwrap();
-    installation.end_operator().await.unwrap();
-    installation.start_operator_with(proxy.kubeconfig()).await.unwrap();
-    let namespace = installation.namespace("status-stale").await;
-    namespace.apply(SMALL).await.unwrap();
-    converged(&namespace, "small").await;
-    let watches = ChildKind::ALL.map(|kind| {
-        let plural = kind.resource().plural;
-        proxy.inject(Answer::Stall, move |request| request.is_watch() && request.resource() == plural)
-    });
-    proxy.drop_watches();
-    for watch in &watches {
-        tokio::time::timeout(PATIENCE, watch.hit(1)).await.expect("a watch does not begin again");
-    }
-    let status_of = async |manifest: String| {
-        namespace.apply(&manifest).await.unwrap();
-        let is_current =
-            |cluster: &Value| cluster["status"]["observedGeneration"] == cluster["metadata"]["generation"];
-        wait_for(&namespace, "a status of the new generation", is_current).await
-    };
-
-    let cluster = status_of(SMALL.replace("cpu: \"0.5\"", "cpu: 600m")).await;
-    assert_eq!(condition(&cluster, "Progressing"), Some(("True", "Reconciling")), "{}", cluster["status"]);
-    assert_eq!(parts(&cluster), ["True"; 4], "only the shard was changed");
-    let cluster = status_of(format!("{SMALL}  restartedAt: 2026-01-02T03:04:05Z\n")).await;
-    assert_eq!(parts(&cluster), ["Unknown"; 4]);
-
-    watches.iter().for_each(testbed::Fault::release);
-    wait_for(&namespace, "all parts available", |cluster| parts(cluster) == ["True"; 4]).await;
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::volumes;
 use super::wanted::Wanted;
-use crate::apply::{Applied, ApplyError, Outcome, OwnerReference, patch_params};
+use crate::apply::{Applied, ApplyError, Outcome, OwnerReference, Version, patch_params};
 use crate::build::Manifest;
 use crate::controllers::context::Context;
 use crate::events::EventReason;
@@ -28,8 +28,8 @@ pub struct Application {
     pub failed: Vec<ObjectKey>,
     /// Objects that exist although the caches do not contain them yet.
     pub uncached: Vec<ObjectKey>,
-    /// Generations that the API server has reported. The caches may still show older ones.
-    pub generations: BTreeMap<ObjectKey, i64>,
+    /// Versions that the API server has reported. The caches may still show older ones.
+    pub versions: BTreeMap<ObjectKey, Version>,
 }
 
 impl Application {
@@ -59,8 +59,8 @@ where
             continue;
         }
         match cx.applier.ensure(manifest, &reference, seen.as_ref().into()).await {
-            Ok(Applied { outcome, immutable, generation }) => {
-                result.generations.extend(generation.map(|generation| (key.clone(), generation)));
+            Ok(Applied { outcome, immutable, version }) => {
+                result.versions.extend(version.map(|version| (key.clone(), version)));
                 if immutable.is_empty() {
                     result.troubles.extend(volumes::catch_up(cx, manifest).await.err());
                 } else {
