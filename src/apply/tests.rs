@@ -43,8 +43,8 @@ async fn an_outdated_cache_is_noticed_also_if_an_immutable_field_differs() {
         let applier = applier(&live);
         let [older, live] = [older, live].map(|object| Observed::project(&object));
         for seen in [&older, &live] {
-            let applied = applier.ensure(&manifest, &owner, Cached::Present(seen)).await.unwrap();
-            assert_eq!(applied.immutable, immutable);
+            let result = applier.ensure(&manifest, &owner, Cached::Present(seen)).await.unwrap();
+            assert_eq!(result.immutable, immutable);
             assert!(applier.is_shown(&manifest.key(), &live), "{app}");
             assert!(!applier.is_shown(&manifest.key(), &older), "{app}");
         }
