@@ -244,7 +244,9 @@ impl Applier {
             self.remember_comparison(object, &live, &immutable);
             return Ok(Applied::new(Outcome::Unchanged, immutable, &live));
         }
-        if self.was_reverted(object, &live)
+        // The dry run is an apply, which removes no added field. Such a field is from an edit during the last write.
+        if drift.added.is_empty()
+            && self.was_reverted(object, &live)
             && let Some(error) = self.would_differ(api, key, &desired).await?
         {
             return Err(error);
