@@ -76,8 +76,9 @@ pub struct Hung;
 
 /// Result of an attempt to renew the Lease.
 enum Renewal {
-    Done,
-    /// The Lease changed after it was read, so its holder must be read again.
+    /// The Lease as it was written.
+    Done(Box<Lease>),
+    /// The Lease changed after it was read or written, so its holder must be read again.
     Raced,
     Lost(Loss),
 }
@@ -142,7 +143,7 @@ impl<B: LeaseStore> Election<B> {
     }
 
     async fn renew_while_possible(&self) -> Loss {
-        let mut next = Instant::now() + PERIOD;
+        let (mut next, mut written) = (Instant::now() + PERIOD, None);
         while let Some(until) = self.tenure.until() {
             sleep_until(next.min(until)).await;
             let begun = Instant::now();
@@ -150,8 +151,11 @@ impl<B: LeaseStore> Election<B> {
                 break;
             }
             next = begun + PERIOD;
-            match timeout_at(until.min(begun + ATTEMPT), self.renew()).await {
-                Ok(Ok(Renewal::Done)) => self.tenure.renewed(begun),
+            match timeout_at(until.min(begun + ATTEMPT), self.renew(written.take())).await {
+                Ok(Ok(Renewal::Done(lease))) => {
+                    self.tenure.renewed(begun);
+                    written = Some(*lease);
+                }
                 Ok(Ok(Renewal::Raced)) => next = begun + PERIOD / 4,
                 Ok(Ok(Renewal::Lost(loss))) => return loss,
                 Ok(Err(error)) => {
@@ -190,14 +194,17 @@ impl<B: LeaseStore> Election<B> {
                 metadata: ObjectMeta { name: Some(LEASE.to_owned()), ..ObjectMeta::default() },
                 spec: Some(self.claim(None)),
             };
-            return false_on_conflict(self.leases.create(&lease).await);
+            return Ok(none_on_conflict(self.leases.create(&lease).await)?.is_some());
         };
         lease.spec = Some(self.claim(lease.spec.as_ref()));
-        false_on_conflict(self.leases.replace(&lease).await)
+        Ok(none_on_conflict(self.leases.replace(&lease).await)?.is_some())
     }
 
-    async fn renew(&self) -> kube::Result<Renewal> {
-        let Some(mut lease) = self.leases.read().await? else {
+    /// Renews the Lease. With the result of the previous renewal, this takes one request instead of two, so a slow API
+    /// server has twice the time to answer.
+    async fn renew(&self, written: Option<Lease>) -> kube::Result<Renewal> {
+        let lease = if written.is_some() { written } else { self.leases.read().await? };
+        let Some(mut lease) = lease else {
             return Ok(Renewal::Lost(Loss::Taken("somebody who deleted it".to_owned())));
         };
         if holder(&lease) != self.identity {
@@ -206,8 +213,8 @@ impl<B: LeaseStore> Election<B> {
         if let Some(spec) = &mut lease.spec {
             spec.renew_time = Some(MicroTime(Timestamp::now()));
         }
-        let renewed = false_on_conflict(self.leases.replace(&lease).await)?;
-        Ok(if renewed { Renewal::Done } else { Renewal::Raced })
+        let renewed = none_on_conflict(self.leases.replace(&lease).await)?;
+        Ok(renewed.map(Box::new).map_or(Renewal::Raced, Renewal::Done))
     }
 
     /// Releases the Lease if this replica still holds it. The caller must retry after a conflict: an abandoned
@@ -248,11 +255,11 @@ fn seen(lease: &Lease) -> Seen {
     }
 }
 
-/// Treats a conflict as `false`, because another replica was faster.
-fn false_on_conflict<T>(result: kube::Result<T>) -> kube::Result<bool> {
+/// Treats a conflict as None, because another replica was faster.
+fn none_on_conflict(result: kube::Result<Lease>) -> kube::Result<Option<Lease>> {
     match result {
-        Ok(_) => Ok(true),
-        Err(kube::Error::Api(status)) if status.code == 409 => Ok(false),
+        Ok(lease) => Ok(Some(lease)),
+        Err(kube::Error::Api(status)) if status.code == 409 => Ok(None),
         Err(error) => Err(error),
     }
 }

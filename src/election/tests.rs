@@ -181,13 +181,15 @@ async fn a_stolen_or_deleted_lease_is_noticed_at_the_next_renewal() {
         let server = Server::default();
         let leader = Replica::new(&server, "a");
         leader.campaign().await.unwrap();
+        let mut renewing = std::pin::pin!(leader.election.keep_renewing());
+        timeout(PERIOD * 3 / 2, renewing.as_mut()).await.unwrap_err();
         if deleted {
             *server.0.lock().unwrap() = None;
         } else {
             server.steal(identity);
         }
         let begun = Instant::now();
-        assert!(matches!(leader.election.keep_renewing().await, Loss::Taken(_)));
+        assert!(matches!(renewing.await, Loss::Taken(_)));
         assert!(begun.elapsed() < PERIOD * 2, "{:?}", begun.elapsed());
         assert!(!leader.election.fence().is_open());
     }
@@ -212,6 +214,17 @@ async fn a_leader_survives_failures_shorter_than_its_deadline() {
         () = trouble => {}
     }
     assert_eq!(server.holder(), "a");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_survives_an_api_server_that_takes_three_seconds_for_each_answer() {
+    let leader = Replica::new(&Server::default(), "a");
+    leader.campaign().await.unwrap();
+    let mut renewing = std::pin::pin!(leader.election.keep_renewing());
+    timeout(PERIOD * 3 / 2, renewing.as_mut()).await.unwrap_err();
+    leader.set(Network::Passes { delay_ms: 1500 });
+    timeout(DEADLINE * 6, renewing).await.unwrap_err();
+    assert!(leader.election.fence().is_open());
 }
 
 #[tokio::test(start_paused = true)]
