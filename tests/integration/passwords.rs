@@ -24,6 +24,12 @@ async fn is_reconciled(namespace: &Namespace<'_>) {
     namespace.until("statefulset", SET, "put back", put_back).await;
 }
 
+/// Gives the connection Secret a wrong password that the operator cannot correct.
+async fn forge_connection(namespace: &Namespace<'_>) {
+    let patch = r#"{"data":{"password":"d3Jvbmc="},"immutable":true}"#;
+    namespace.must(&["patch", "secret", CONNECTION, "-p", patch]).await;
+}
+
 async fn scale_up(namespace: &Namespace<'_>) {
     namespace.apply(&SMALL.replace("replicas: 2", "replicas: 3")).await.unwrap();
     namespace.until("statefulset", SET, "three replicas", |set| set["spec"]["replicas"] == 3).await;
@@ -57,6 +63,8 @@ async fn a_lost_password_is_restored_from_the_connection_secret() {
 async fn without_a_password_running_databases_are_still_managed() {
     let namespace = small("password-gone").await;
     let before = namespace.get("secret", PASSWORD).await.unwrap();
+    // Otherwise the operator could restore the first Secret from the second one, before that is deleted too.
+    forge_connection(&namespace).await;
     namespace.must(&["delete", "secret", PASSWORD, CONNECTION]).await;
     is_reconciled(&namespace).await;
     until_stalled(&namespace, "PasswordMissing").await;
@@ -81,9 +89,7 @@ async fn without_a_password_running_databases_are_still_managed() {
 #[tokio::test]
 async fn a_password_written_by_others_is_not_trusted() {
     let namespace = small("password-forged").await;
-    namespace
-        .must(&["patch", "secret", CONNECTION, "-p", r#"{"data":{"password":"d3Jvbmc="},"immutable":true}"#])
-        .await;
+    forge_connection(&namespace).await;
     namespace.must(&["delete", "secret", PASSWORD]).await;
     is_reconciled(&namespace).await;
     until_stalled(&namespace, "PasswordMissing").await;
@@ -191,13 +197,14 @@ async fn an_immutable_connection_secret_blocks_nothing_else() {
 #[tokio::test]
 async fn an_unusable_first_password_is_reported_before_any_volume() {
     let own = "        passwordSecretRef: {name: own, key: password}\n        pools:\n";
-    for (purpose, secret, manifest) in [
-        ("password-own", "own", SMALL.replace("        pools:\n", own)),
-        ("password-prepared", PASSWORD, SMALL.to_owned()),
+    for (purpose, secret, has_label, manifest) in [
+        ("password-own", "own", false, SMALL.replace("        pools:\n", own)),
+        ("password-prepared", PASSWORD, true, SMALL.to_owned()),
+        ("password-unlabeled", PASSWORD, false, SMALL.to_owned()),
     ] {
         let namespace = Installation::shared().await.namespace(purpose).await;
         namespace.must(&["create", "secret", "generic", secret, "--from-literal=password=a:b"]).await;
-        if secret == PASSWORD {
+        if has_label {
             namespace.must(&["label", "secret", secret, "multigres.com/cluster=small"]).await;
         }
         namespace.apply(&manifest).await.unwrap();
@@ -232,9 +239,7 @@ async fn a_later_shard_gets_the_password_and_can_restore_it() {
     namespace.until("secret", LATER, "has the password", has_password).await;
 
     // Only the later shard still knows the password.
-    namespace
-        .must(&["patch", "secret", CONNECTION, "-p", r#"{"data":{"password":"d3Jvbmc="},"immutable":true}"#])
-        .await;
+    forge_connection(&namespace).await;
     namespace.must(&["delete", "secret", PASSWORD]).await;
     assert_eq!(namespace.until("secret", PASSWORD, "is there again", |_| true).await["data"], before);
 }

@@ -166,6 +166,10 @@ async fn create(
     let key = &shard.spec.password.secret_key_ref.key;
     let stored = StoredPassword::of(Some(&stored.map_err(|error| trouble(&error))?), key);
     let password = stored.into_password().ok_or_else(|| key_unreadable(shard))?;
+    // The review has not seen a Secret that a user created without the cluster's label.
+    if let Some(trouble) = change::unusable(shard, &password) {
+        return Err(trouble);
+    }
     cx.shards.with(shard, |known| known.password.record_right(&password));
     Ok(password)
 }

@@ -146,11 +146,12 @@ fn mismatch(shard: &MultiShard, why: &str, lasting: bool) -> Trouble {
     Trouble { reason: Reason::PasswordMismatch, message, lasting }
 }
 
-/// The problem with a password that a shard without a primary cannot start with.
+/// The problem with a password that a shard cannot start with. None if its primary already serves.
 pub fn unusable(shard: &MultiShard, password: &str) -> Option<Trouble> {
     let SecretKeyReference { name, key } = &shard.spec.password.secret_key_ref;
     let message = || format!("Key {key} of Secret {name} cannot be used. {UNUSABLE}");
-    (!is_usable(password)).then(|| Trouble::lasting(Reason::SecretUnavailable, message()))
+    (!is_usable(password) && !is_possible(shard))
+        .then(|| Trouble::lasting(Reason::SecretUnavailable, message()))
 }
 
 /// True if standbys can log in to their primary with a password. Multipooler v0.1.0 writes it to a password file

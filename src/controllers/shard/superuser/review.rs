@@ -176,8 +176,7 @@ fn is_right(shard: &MultiShard, cx: &Context, password: &str) -> bool {
 /// The finding about a password against which nothing is known. A user may have created its Secret in advance, with a
 /// password that no shard can start with.
 fn right(shard: &MultiShard, password: String) -> Finding {
-    let unusable = change::unusable(shard, &password).filter(|_| !change::is_possible(shard));
-    unusable.map_or(Finding::Right(password), Finding::Unusable)
+    change::unusable(shard, &password).map_or(Finding::Right(password), Finding::Unusable)
 }
 
 pub(super) fn key_unreadable(shard: &MultiShard) -> Trouble {
