@@ -1,6 +1,7 @@
 //! The status reports each missing or unready object only at the component that it belongs to.
 
 mod documentation;
+mod returns;
 mod stale_caches;
 
 use serde_json::Value;
