@@ -12,6 +12,8 @@ pub fn terminates(pod: &str, result: kube::Result<()>) -> Result<bool, Trouble> 
         Ok(()) => Ok(true),
         // The pod is already gone or replaced. The caches will show it.
         Err(kube::Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(false),
+        // Kubernetes refuses evictions there, and deletes the pod itself.
+        Err(error) if api_error::is_namespace_terminating(&error) => Ok(false),
         Err(kube::Error::Api(status)) if is_refused_by_budget(&status) => {
             let message = format!("pod {pod} cannot be evicted yet: {}", status.message);
             Err(Trouble::passing(Reason::AwaitingDisruptionBudget, message))
@@ -32,6 +34,15 @@ fn is_refused_by_budget(status: &Status) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_terminating_namespace_is_no_trouble() {
+        for (reason, expected) in [("NamespaceTerminating", Some(false)), ("Other", None)] {
+            let status = serde_json::json!({ "code": 403, "details": { "causes": [{ "reason": reason }] } });
+            let refusal = kube::Error::Api(serde_json::from_value(status).unwrap());
+            assert_eq!(terminates("pod", Err(refusal)).ok(), expected, "{reason}");
+        }
+    }
 
     #[test]
     fn a_second_disruption_budget_refuses_evictions() {
