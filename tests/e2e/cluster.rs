@@ -429,6 +429,23 @@ impl Seen {
     }
 }
 
+/// Repeats a step until it succeeds. The instances of several shards overload a small node, so they start slowly, and the
+/// orchestrators may replace a primary at any time.
+pub async fn patiently<T, F: Future<Output = anyhow::Result<T>>>(step: impl Fn() -> F) -> anyhow::Result<T> {
+    let mut last = String::new();
+    let repeated = async {
+        loop {
+            match step().await {
+                Ok(value) => return value,
+                Err(error) => last = format!("{error:#}"),
+            }
+            sleep(INTERVAL).await;
+        }
+    };
+    let result = timeout(2 * PATIENCE, repeated).await;
+    result.context(last)
+}
+
 pub async fn create_namespace(node: &Node, name: &str) -> anyhow::Result<()> {
     let namespace: Namespace = serde_json::from_value(serde_json::json!({ "metadata": { "name": name } }))?;
     Api::all(node.client()).create(&PostParams::default(), &namespace).await?;

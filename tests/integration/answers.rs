@@ -6,7 +6,7 @@ use kube::client::Body;
 use kube::core::Request;
 use serde_json::{Value, json};
 
-use crate::installation::Namespace;
+use crate::installation::{Namespace, eventually};
 
 /// A resource of a namespace, for writes.
 pub struct Resource {
@@ -43,13 +43,8 @@ impl Namespace<'_> {
     pub async fn opt_out(&self, out: bool) {
         let label = format!("multigres.com/admission{}", if out { "=disabled" } else { "-" });
         self.kubectl().must(["label", "namespace", &self.name, &label]).await.unwrap();
-        let nonsense = json!({
-            "apiVersion": "multigres.com/v1alpha1", "kind": "MultigresCluster", "metadata": {"name": "probe"},
-            "spec": {"globalTopoServer": {"rootPath": "relative"}, "cells": {}},
-        });
-        let clusters = self.clusters().dry_run();
-        let seen = || async { (clusters.create(&nonsense).await.is_allowed() == out).then_some(()) };
-        crate::installation::eventually("the label is seen", seen).await.unwrap();
+        let seen = || async { (self.refusal_of_nonsense().await.is_none() == out).then_some(()) };
+        eventually("the label is seen", seen).await.unwrap();
     }
 }
 

@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use crate::installation::{Installation, PATIENCE, get};
+use crate::installation::{Installation, PATIENCE, eventually, get};
 use crate::rules::sound;
 
 /// A client that can reach the port, and trusts the webhook's authority.
@@ -237,10 +237,13 @@ async fn plain_http_gets_no_response_but_is_counted() {
     let mut answer = Vec::new();
     let _ = timeout(PATIENCE, stream.read_to_end(&mut answer)).await.expect("an end");
     assert!(!answer.starts_with(b"HTTP"), "{answer:?}");
-    let metrics = get(installation.ports.ops, "/metrics").await.unwrap();
-    let failures =
-        metrics.lines().find_map(|line| line.strip_prefix("multigres_operator_tls_failures_total "));
-    assert_ne!(failures.unwrap(), "0");
+    let is_counted = || async {
+        let metrics = get(installation.ports.ops, "/metrics").await.unwrap();
+        let failures =
+            metrics.lines().find_map(|line| line.strip_prefix("multigres_operator_tls_failures_total "));
+        (failures.unwrap() != "0").then_some(())
+    };
+    eventually("the failure is counted", is_counted).await.unwrap();
 }
 
 #[tokio::test]

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 use k8s_openapi::ByteString;
@@ -37,28 +37,17 @@ async fn until_ready(ports: Ports) {
 /// Passes connections on to ready replicas in turn, as a Service does.
 fn balance(listener: TcpListener, replicas: Vec<Ports>) -> JoinHandle<()> {
     tokio::spawn(async move {
-        let ready: Arc<Vec<AtomicBool>> = Arc::new(replicas.iter().map(|_| AtomicBool::new(false)).collect());
-        for (replica, ports) in replicas.clone().into_iter().enumerate() {
-            let ready = ready.clone();
-            tokio::spawn(async move {
-                loop {
-                    ready[replica].store(is_ready(ports).await, Ordering::Relaxed);
-                    sleep(Duration::from_millis(100)).await;
-                }
-            });
-        }
         for turn in 0.. {
             let (mut client, _) = listener.accept().await.unwrap();
-            let turns = (0..replicas.len()).map(|i| (turn + i) % replicas.len());
-            let Some(chosen) = turns.into_iter().find(|replica| ready[*replica].load(Ordering::Relaxed))
-            else {
-                continue;
-            };
-            let port = replicas[chosen].admission;
-            tokio::spawn(async move {
-                let mut server = TcpStream::connect(("127.0.0.1", port)).await?;
-                tokio::io::copy_bidirectional(&mut client, &mut server).await
-            });
+            for &ports in replicas.iter().cycle().skip(turn).take(replicas.len()) {
+                if is_ready(ports).await {
+                    tokio::spawn(async move {
+                        let mut server = TcpStream::connect(("127.0.0.1", ports.admission)).await?;
+                        tokio::io::copy_bidirectional(&mut client, &mut server).await
+                    });
+                    break;
+                }
+            }
         }
     })
 }
@@ -194,7 +183,7 @@ async fn no_review_fails_during_certificate_renewals_and_restarts() {
     let installation = Installation::prepare(options).await.unwrap();
     let mut pair = Pair::start(&installation, &SHORT).await;
     let namespace = installation.namespace("certificates").await;
-    namespace.clusters().dry_run().create(&sound()).await.allowed();
+    namespace.until_webhooks_answer().await;
     let stream = Stream::start(&namespace);
 
     // The operator renews the certificates and their authority in time.
@@ -242,9 +231,7 @@ async fn no_review_fails_during_certificate_renewals_and_restarts() {
         || async { bundles(&installation).await.iter().all(|bundle| !bundle.is_empty()).then_some(()) };
     eventually("the bundle is back", whole).await.unwrap();
     let wiped = begun.elapsed();
-    let admitted =
-        || async { namespace.clusters().dry_run().create(&sound()).await.is_allowed().then_some(()) };
-    eventually("reviews are answered", admitted).await.unwrap();
+    namespace.until_webhooks_answer().await;
     // Skip the review that was running in the meantime.
     stream.advance(1).await;
     let failed = stream.failed();
@@ -310,7 +297,7 @@ async fn no_review_fails_while_a_provided_certificate_is_renewed() {
     secrets(&installation).create(&PostParams::default(), &secret).await.unwrap();
     until_ready(ports).await;
     let namespace = installation.namespace("provided").await;
-    namespace.clusters().dry_run().create(&sound()).await.allowed();
+    namespace.until_webhooks_answer().await;
     let stream = Stream::start(&namespace);
 
     for authority in [&old, &new] {

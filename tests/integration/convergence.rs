@@ -38,16 +38,25 @@ async fn server_side_apply_twice_changes_nothing() {
 
 #[tokio::test]
 async fn few_secrets_are_read_for_a_new_cluster() {
+    // On a busy machine, the watch may show new Secrets late, so that they are read again. Needless reads occur in each
+    // attempt.
+    const ATTEMPTS: usize = 3;
     let audit = Installation::shared().await.control_plane.audit_log();
-    let marker = audit.marker().unwrap();
-    let namespace = small("secrets").await;
-    let mut reads = audit.since(marker).unwrap();
-    reads.retain(|entry| {
-        entry.namespace == namespace.name
-            && entry.user == OPERATOR
-            && (entry.verb.as_str(), entry.resource.as_str()) == ("get", "secrets")
-    });
-    assert!(reads.len() <= 3, "{reads:#?}");
+    let mut reads = Vec::new();
+    for _ in 0..ATTEMPTS {
+        let marker = audit.marker().unwrap();
+        let namespace = small("secrets").await;
+        reads = audit.since(marker).unwrap();
+        reads.retain(|entry| {
+            entry.namespace == namespace.name
+                && entry.user == OPERATOR
+                && (entry.verb.as_str(), entry.resource.as_str()) == ("get", "secrets")
+        });
+        if reads.len() <= 3 {
+            return;
+        }
+    }
+    panic!("{reads:#?}");
 }
 
 #[tokio::test]
@@ -147,12 +156,14 @@ async fn rendered_objects_equal_those_of_the_operator() {
     }
 }
 
-/// An object without fields that change with every write.
+/// An object without its status, and without fields that change with every write.
 fn comparable(text: &str) -> Value {
     let mut object: Value = serde_json::from_str(text).unwrap();
     object["status"] = Value::Null;
     object["metadata"]["resourceVersion"] = Value::Null;
-    for entry in object["metadata"]["managedFields"].as_array_mut().unwrap() {
+    let managers = object["metadata"]["managedFields"].as_array_mut().unwrap();
+    managers.retain(|entry| entry["subresource"] != "status");
+    for entry in managers {
         entry["time"] = Value::Null;
     }
     object

@@ -165,6 +165,13 @@ async fn the_samples_of_the_proposal_get_only_expected_defaults() {
 }
 
 /// Client-side and server-side apply behave alike.
+/// Waits for the only status of a paused cluster. kubectl would take its write for a difference or a conflict.
+async fn until_reported(namespace: &Namespace<'_>, name: &str) {
+    let is_reported =
+        |cluster: &Value| cluster["status"]["observedGeneration"] == cluster["metadata"]["generation"];
+    namespace.until("multigrescluster", name, "has a status", is_reported).await;
+}
+
 #[tokio::test]
 async fn applying_a_manifest_again_changes_nothing() {
     let namespace = namespace("defaults-again").await;
@@ -176,6 +183,7 @@ async fn applying_a_manifest_again_changes_nothing() {
     ] {
         let manifest = manifest.replacen("name: small", &format!("name: {name}"), 1);
         namespace.with_input(way, &manifest).await.unwrap();
+        until_reported(&namespace, name).await;
         let generation = async || {
             let cluster = namespace.get("multigrescluster", name).await.unwrap();
             cluster["metadata"]["generation"].clone()
@@ -203,6 +211,7 @@ async fn an_update_keeps_omitted_images() {
         json!({"postgres": "pgctld:old", "multipooler": "multigres:old", "postgresExporter": "exporter:old"});
     let stored = namespace.clusters().create(&old).await.allowed().body;
     assert_eq!(stored["spec"]["workloadRevision"], revision::NEWEST);
+    until_reported(&namespace, "sound").await;
     let output = namespace.with_input(&["replace", "-f", "-"], &sound().to_string()).await.unwrap();
     assert!(output.contains("replaced"), "{output}");
     let replaced = namespace.get("multigrescluster", "sound").await.unwrap();

@@ -200,10 +200,11 @@ async fn metrics_show_that_deleted_clusters_are_forgotten() {
         let set = format!("m{number}-app-default-0-inf-a-replica-pg");
         namespace.until("statefulset", &set, "is made", |_| true).await;
     }
-    let before = memory_sizes(&installation).await;
     for memory in ["objects", "statuses", "verified", "shards"] {
-        let known = before.iter().find(|(name, _)| name == memory);
-        assert!(known.is_some_and(|(_, count)| *count >= 30), "{memory}: {before:?}");
+        let has_all = || async {
+            memory_sizes(&installation).await.into_iter().find(|(name, count)| name == memory && *count >= 30)
+        };
+        eventually(&format!("the memory {memory} has all clusters"), has_all).await.unwrap();
     }
     delete_namespace(namespace.client(), &namespace.name).await;
     let nothing =

@@ -255,11 +255,7 @@ async fn edits_of_connection_secrets_are_reverted() {
 #[tokio::test]
 async fn edits_of_children_that_bypass_admission_are_reverted() {
     let namespace = small("drift-child").await;
-    namespace
-        .kubectl()
-        .must(["label", "namespace", &namespace.name, "multigres.com/admission=disabled"])
-        .await
-        .unwrap();
+    namespace.opt_out(true).await;
     for patch in [
         ("merge", r#"{"spec":{"multiGateway":{"replicas":3}}}"#),
         ("merge", r#"{"spec":{"multiGateway":{"resources":null}}}"#),

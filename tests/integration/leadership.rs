@@ -138,7 +138,8 @@ async fn a_standby_takes_over_if_the_leader_loses_the_api_server() {
 
     let marker = installation.control_plane.audit_log().marker().unwrap();
     let edits = edit_continuously(&namespace);
-    put_back(&namespace).await;
+    let has_written = || async { writes_by_leader(&installation, marker).into_values().next() };
+    eventually("the leader reverts an edit", has_written).await.unwrap();
     let mut leader = installation.take_operator().unwrap();
     proxy.set(Network::Refuse);
     sleep(LEASE_DURATION).await;

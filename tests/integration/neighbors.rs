@@ -90,9 +90,7 @@ async fn a_second_installation_does_nothing() {
     until_ready(ports).await;
     let namespace = installation.namespace("taken-over").await;
     // The API server may still use the address of the first installation.
-    let admitted =
-        || async { namespace.clusters().dry_run().create(&sound()).await.is_allowed().then_some(()) };
-    eventually("the second one answers reviews", admitted).await.unwrap();
+    namespace.until_webhooks_answer().await;
     drop(other);
 }
 
@@ -150,6 +148,7 @@ async fn an_operator_of_some_namespaces_ignores_all_others() {
         Replica::launch(installation.ports, installation.operator_kubeconfig(), log.clone(), &arguments)
             .unwrap();
     until_ready(installation.ports).await;
+    shop.until_webhooks_answer().await;
     shop.apply(SMALL).await.unwrap();
     shop.until("deployment", "small-multiadmin", "made", |_| true).await;
     let mut wrong = sound();

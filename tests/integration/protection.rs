@@ -309,6 +309,10 @@ async fn a_backup_tool_can_restore_children_without_owners() {
     let kinds = CHILDREN.map(|(plural, ..)| plural).join(",");
     let gone = || async { namespace.must(&["get", &kinds, "-o", "name"]).await.is_empty().then_some(()) };
     eventually("the children are gone", gone).await.unwrap();
+    let (plural, first) = &objects[0];
+    let trial = developer.resource(&namespace, plural).dry_run();
+    let is_known = || async { trial.create(first).await.is_allowed().then_some(()) };
+    eventually("admission knows of the deletion", is_known).await.unwrap();
 
     for (plural, object) in &objects {
         let answer = developer.resource(&namespace, plural).create(object).await;

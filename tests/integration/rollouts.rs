@@ -43,7 +43,7 @@ async fn a_deleted_statefulset_is_recreated_with_all_its_pods() {
     namespace.until("multishard", SHARD, "waiting", waits("AwaitingTopology")).await;
     let lost = replicas(&namespace).await["metadata"].clone();
     let name = lost["name"].as_str().unwrap();
-    namespace.must(&["delete", "statefulset", name, "--cascade=orphan"]).await;
+    namespace.must(&["delete", "statefulset", name, "--cascade=orphan", "--wait=false"]).await;
     let made = eventually("another StatefulSet owns the pods", async || {
         let made = replicas(&namespace).await;
         let is_another = made.is_object() && made["metadata"]["uid"] != lost["uid"];
@@ -122,6 +122,7 @@ async fn claims_survive_a_change_of_size_and_retention_policy() {
     signal("-CONT", controllers);
     assert_eq!((&kept["uid"], &kept["deletionTimestamp"]), (&set["uid"], &Value::Null));
 
+    namespace.until("statefulset", name, "is recreated", |now| now["metadata"]["uid"] != set["uid"]).await;
     let owned = || async {
         let now = claims(&namespace).await;
         now.iter().all(|(_, state)| state == "3Gi of a StatefulSet").then_some(now)
@@ -131,7 +132,6 @@ async fn claims_survive_a_change_of_size_and_retention_policy() {
         claims.iter().map(|(identity, _)| identity.clone()).collect()
     };
     assert_eq!(identities(&before), identities(&after));
-    assert_ne!(replicas(&namespace).await["metadata"]["uid"], set["uid"]);
 }
 
 /// Kubernetes refuses to grow a claim that is not bound, which may take until its pod is replaced.

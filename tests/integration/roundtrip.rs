@@ -37,8 +37,7 @@ const CLUSTERS: usize = 500;
 const FURTHER: usize = 20_000;
 /// Number of objects that are sent at the same time.
 const AT_ONCE: usize = 8;
-/// Part of the error if a webhook did not answer in time, and the number of attempts in this case.
-const LATE: &str = "failed calling webhook";
+/// Number of attempts if a webhook does not answer in time.
 const TRIES: usize = 10;
 
 /// Rules, and a part of the field that each of them checks. Without one of these rules, admission would allow
@@ -89,7 +88,8 @@ struct Trial<'n> {
 }
 
 impl<'n> Trial<'n> {
-    fn in_namespace(namespace: &'n Namespace<'n>) -> Self {
+    async fn in_namespace(namespace: &'n Namespace<'n>) -> Self {
+        namespace.until("serviceaccount", "default", "exists, as pods require", |_| true).await;
         Self { namespace, accepted: Mutex::default() }
     }
 
@@ -168,13 +168,17 @@ impl<'n> Trial<'n> {
     }
 }
 
+/// True if an error says that a webhook did not answer in time.
+fn is_late(error: &str) -> bool {
+    ["failed calling webhook", "could not be checked in time"].iter().any(|part| error.contains(part))
+}
+
 /// Repeats a request until the API server has a verdict about the object. On a busy machine, its call of a webhook
 /// may time out.
 async fn with_retries<T, F: Future<Output = kube::Result<T>>>(ask: impl Fn() -> F) -> kube::Result<T> {
-    let is_late = |error: &kube::Error| error.to_string().contains(LATE);
     for _ in 1..TRIES {
         match ask().await {
-            Err(error) if is_late(&error) => {}
+            Err(error) if is_late(&error.to_string()) => {}
             answer => return answer,
         }
     }
@@ -186,7 +190,7 @@ async fn review(namespace: &Namespace<'_>, cluster: &Value) -> Answer {
     let clusters = namespace.clusters().dry_run();
     for _ in 1..TRIES {
         let answer = clusters.create(cluster).await;
-        if answer.is_allowed() || !answer.message().contains(LATE) {
+        if answer.is_allowed() || !is_late(answer.message()) {
             return answer;
         }
     }
@@ -224,7 +228,7 @@ fn needed_rule(cluster: &Value) -> Option<(&'static str, &'static str)> {
 #[tokio::test]
 async fn the_api_server_stores_objects_of_admitted_clusters_unchanged() {
     let namespace = Installation::shared().await.namespace("roundtrip").await;
-    let trial = Trial::in_namespace(&namespace);
+    let trial = Trial::in_namespace(&namespace).await;
     let mut generated = Clusters::of(&namespace.name);
     let (mut admitted, mut refused, mut objects) = (0, 0, 0);
     let (mut problems, began) = (BTreeMap::new(), Instant::now());
@@ -315,11 +319,11 @@ fn secrets_of(shard: &MultiShard) -> Vec<Manifest> {
 #[tokio::test]
 async fn the_api_server_rejects_objects_of_refused_clusters() {
     let namespace = Installation::shared().await.namespace("not-taken").await;
-    let trial = Trial::in_namespace(&namespace);
+    let trial = Trial::in_namespace(&namespace).await;
     for (index, edit) in REFUSED_BY_API_SERVER.iter().enumerate() {
         let mut cluster = sound();
         edit(&mut cluster);
-        let answer = namespace.clusters().dry_run().create(&cluster).await;
+        let answer = review(&namespace, &cluster).await;
         assert_eq!(answer.code, 422, "{index}: {:#}", answer.body);
         cluster["metadata"]["namespace"] = namespace.name.as_str().into();
         assert!(trial.is_refused_by_kubernetes(cluster).await, "{index}: an API server takes it");

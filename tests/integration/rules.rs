@@ -362,7 +362,9 @@ async fn the_storage_class_of_missing_claims_may_change() {
     namespace
         .until("pvc", &claim, "of the class", |claim| claim["spec"]["storageClassName"] == "limited")
         .await;
-    let known = || async { namespace.apply(&of("standard", 1)).await.err() };
+    // A dry run, because the change is allowed until the claim is bound.
+    let trial = ["apply", "--dry-run=server", "-f", "-"];
+    let known = || async { namespace.with_input(&trial, &of("standard", 1)).await.err() };
     let refused = crate::installation::eventually("admission knows of the claim", known).await.unwrap();
     assert!(refused.contains("cannot change from \"limited\" to \"standard\""), "{refused}");
 }

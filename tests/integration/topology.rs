@@ -26,9 +26,9 @@ use multigres_operator::topology::{
 use prost::Message;
 use serde_json::json;
 use tempfile::TempDir;
-use testbed::ProcessGroup;
 use testbed::binaries::ETCD;
 use testbed::pki::{Authority, Identity};
+use testbed::{ProcessGroup, free_port};
 
 use crate::installation::{PATIENCE, port_was_taken};
 
@@ -70,7 +70,7 @@ impl Server {
         Self::start_with(None, &[]).await
     }
 
-    /// Another test may take the free port before etcd does.
+    /// Another program may take the free port before etcd does.
     async fn start_with(pki: Option<&Pki>, arguments: &[&str]) -> anyhow::Result<Self> {
         match Self::try_start(pki, arguments).await {
             Err(error) if port_was_taken(&error) => Self::try_start(pki, arguments).await,
@@ -80,7 +80,7 @@ impl Server {
 
     async fn try_start(pki: Option<&Pki>, arguments: &[&str]) -> anyhow::Result<Self> {
         let dir = tempfile::tempdir()?;
-        let port = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?.port();
+        let port = free_port(Ipv4Addr::LOCALHOST.into())?;
         let scheme = if pki.is_some() { "https" } else { "http" };
         let url = format!("{scheme}://127.0.0.1:{port}");
         let mut command = Command::new(ETCD.path()?);
@@ -205,7 +205,7 @@ fn silent() -> (TcpListener, String) {
 
 /// An address without a listener.
 fn nobody() -> String {
-    silent().1
+    format!("127.0.0.1:{}", free_port(Ipv4Addr::LOCALHOST.into()).unwrap())
 }
 
 #[tokio::test]

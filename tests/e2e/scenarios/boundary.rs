@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use crate::bench::{Bench, two_cells};
-use crate::cluster::{Cluster, create_namespace};
+use crate::cluster::{Cluster, create_namespace, patiently};
 use crate::episode::Episode;
 
 pub const NAMESPACE: &str = "stranger";
@@ -65,6 +65,8 @@ pub async fn another_namespace_changes_nothing(bench: &mut Bench) -> anyhow::Res
     its(&["wait", "multigrescluster", name, &format!("--for={stalled}=ForeignTopology"), "--timeout=4m"])
         .await?;
     sleep(POLL).await;
+    let mark = mark_key(ROOT);
+    patiently(|| async { etcd.get(&mark).await?.context("the root has no mark") }).await?;
     let message =
         its(&["get", "multigrescluster", name, "-o", &stalled.replace("reason", "message")]).await?;
     victim.report.note(&format!("the stranger is Stalled: {message}"));

@@ -7,12 +7,12 @@ use anyhow::{Context, ensure};
 use multigres_crds::resolve::key_byte;
 use serde_json::{Value, json};
 
-use self::database::{Database, MULTIGRES, POSTGRES, patiently};
+use self::database::{Database, MULTIGRES, POSTGRES};
 pub use self::restores::{each_shard_is_restored_from_a_bucket, each_shard_is_restored_from_a_volume};
 use super::external::{self, run_etcd};
 use super::proposal::sized;
 use crate::bench::{Bench, delete_namespace};
-use crate::cluster::{Manifest, create_namespace};
+use crate::cluster::{Manifest, create_namespace, patiently};
 
 /// The namespace in the manifest of the proposal.
 pub const NAMESPACE: &str = "multigres";
@@ -143,7 +143,8 @@ async fn each_secret_leads_to_its_shard(database: &Database<'_>, shards: &[&str]
 
 /// The client of the manual and the plugin find the same shard for a key, and the other shard refuses it.
 async fn rows_are_routed(database: &Database<'_>) -> anyhow::Result<()> {
-    database.shell(&documented("create table if not exists orders")?).await?;
+    let create = documented("create table if not exists orders")?;
+    patiently(|| database.shell(&create)).await?;
     let client = &documented("# Usage: route")?;
     let insert = |key: u32| format!("insert into orders values ({key}, {key}0) on conflict do nothing");
     for key in KEYS {
@@ -157,7 +158,7 @@ async fn rows_are_routed(database: &Database<'_>) -> anyhow::Result<()> {
         let key = key.to_string();
         let select =
             ["--table-group", GROUP, "--key", &key, "--", "-Atc", "select id from orders order by id"];
-        let ids = database.psql(&select).await?;
+        let ids = patiently(|| database.psql(&select)).await?;
         ensure!(ids.lines().eq(own.iter().map(u32::to_string)), "the shard of key {key} has {ids}");
 
         let wrong =

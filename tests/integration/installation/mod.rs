@@ -3,7 +3,7 @@
 mod namespace;
 mod replica;
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -14,7 +14,7 @@ use anyhow::{Context, Result};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use multigres_crds::schema;
 use testbed::evidence::Evidence;
-use testbed::{ControlPlane, Options, ProcessEnded};
+use testbed::{ControlPlane, Options, ProcessEnded, free_port};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::OnceCell;
@@ -83,8 +83,7 @@ impl Ports {
     }
 
     fn free_at(address: IpAddr) -> Result<Self> {
-        let port = || anyhow::Ok(TcpListener::bind((address, 0))?.local_addr()?.port());
-        Ok(Self { address, admission: port()?, ops: port()? })
+        Ok(Self { address, admission: free_port(address)?, ops: free_port(address)? })
     }
 
     fn at(self, port: u16) -> SocketAddr {
@@ -147,7 +146,9 @@ impl Installation {
 
     async fn install(&self) -> Result<()> {
         self.apply_manifests().await?;
-        self.start_operator().await
+        self.start_operator().await?;
+        Namespace::named(self, "default").until_webhooks_answer().await;
+        Ok(())
     }
 
     async fn apply_manifests(&self) -> Result<()> {

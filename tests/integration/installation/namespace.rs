@@ -10,7 +10,8 @@ use kube::api::{
 };
 use kube::core::{PartialObjectMeta, Request};
 use kube::{Api, Client, Resource, ResourceExt};
-use serde_json::Value;
+use multigres_crds::v1alpha1::MultigresCluster;
+use serde_json::{Value, json};
 use testbed::Kubectl;
 
 use super::{Installation, eventually};
@@ -101,6 +102,27 @@ impl<'a> Namespace<'a> {
         match eventually(&format!("{kind} {name}: {what}"), attempt).await {
             Ok(object) => object,
             Err(error) => panic!("{error}; it is now {:#}", self.get(kind, name).await.unwrap_or_default()),
+        }
+    }
+
+    /// Waits until the API server trusts the webhooks. That may be a moment after the operator is ready.
+    pub async fn until_webhooks_answer(&self) {
+        let is_invalid = || async { self.refusal_of_nonsense().await.filter(|code| *code == 422) };
+        eventually("the webhooks answer", is_invalid).await.unwrap();
+    }
+
+    /// Status code of a dry run with a cluster that only admission refuses. None if the cluster is accepted.
+    pub async fn refusal_of_nonsense(&self) -> Option<u16> {
+        let nonsense = json!({
+            "apiVersion": "multigres.com/v1alpha1", "kind": "MultigresCluster", "metadata": {"name": "probe"},
+            "spec": {"globalTopoServer": {"rootPath": "relative"}, "cells": {}},
+        });
+        let clusters = Request::new(MultigresCluster::url_path(&(), Some(&self.name)));
+        let params = PostParams { dry_run: true, ..PostParams::default() };
+        let request = clusters.create(&params, nonsense.to_string().into_bytes()).unwrap();
+        match self.client.request::<Value>(request).await.err()? {
+            kube::Error::Api(status) => Some(status.code),
+            error => panic!("{error}"),
         }
     }
 }

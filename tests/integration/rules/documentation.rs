@@ -85,8 +85,12 @@ impl<'a> Shell<'a> {
     }
 
     async fn print(&self, args: &[&str], input: &Value) -> String {
-        let printed = self.0.with_input(args, &input.to_string()).await;
-        printed.unwrap_or_else(|error| error).replace(&self.0.name, NAMESPACE)
+        // `kubectl replace` fails if the operator writes a status at the same time.
+        let without_conflict = || async {
+            let printed = self.0.with_input(args, &input.to_string()).await.unwrap_or_else(|error| error);
+            (!printed.contains("the object has been modified")).then_some(printed)
+        };
+        eventually("no conflict", without_conflict).await.unwrap().replace(&self.0.name, NAMESPACE)
     }
 
     /// Message of a refused manifest. Panics if it is accepted.

@@ -22,7 +22,7 @@ async fn stall_watches(proxy: &Proxy) -> [Fault; ChildKind::ALL.len()] {
 }
 
 /// Applies a manifest, and checks that the status of its generation reports work. Returns the states of the components.
-async fn is_in_progress(namespace: &Namespace<'_>, manifest: &str) -> Vec<String> {
+async fn apply_unfinished(namespace: &Namespace<'_>, manifest: &str) -> Vec<String> {
     namespace.apply(manifest).await.unwrap();
     let is_current =
         |cluster: &Value| cluster["status"]["observedGeneration"] == cluster["metadata"]["generation"];
@@ -49,7 +49,7 @@ async fn a_change_is_not_reported_as_done_while_the_caches_lack_it() {
     let watches = stall_watches(&proxy).await;
     for manifest in [&SMALL.replace("cpu: \"0.5\"", "cpu: 600m"), SMALL, &format!("{SMALL}  paused: false\n")]
     {
-        assert_eq!(is_in_progress(&namespace, manifest).await, ["True"; 4]);
+        assert_eq!(apply_unfinished(&namespace, manifest).await, ["True"; 4]);
     }
     catch_up(&watches).await;
 
@@ -59,13 +59,13 @@ async fn a_change_is_not_reported_as_done_while_the_caches_lack_it() {
     namespace.must(&["delete", "multiadmin", "small-admin"]).await;
     namespace.opt_out(false).await;
     let two_admins = format!("{SMALL}  admin: {{spec: {{replicas: 2}}}}\n");
-    assert_eq!(is_in_progress(&namespace, &two_admins).await, ["True", "Unknown", "True", "True"]);
+    assert_eq!(apply_unfinished(&namespace, &two_admins).await, ["True", "Unknown", "True", "True"]);
     catch_up(&watches).await;
 
     // Changes of all children.
     for change in ["paused: true", "paused: false"] {
         let watches = stall_watches(&proxy).await;
-        assert_eq!(is_in_progress(&namespace, &format!("{two_admins}  {change}\n")).await, ["Unknown"; 4]);
+        assert_eq!(apply_unfinished(&namespace, &format!("{two_admins}  {change}\n")).await, ["Unknown"; 4]);
         catch_up(&watches).await;
     }
 }

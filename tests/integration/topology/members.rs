@@ -1,17 +1,17 @@
 //! Replacement of members of a real etcd that have lost their volumes. They never join with their old identity.
 
 use std::collections::BTreeMap;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
-use multigres_operator::topology::{Access, Client, EtcdState, MemberChange, Topology};
+use multigres_operator::topology::{Access, Client, Error, EtcdState, MemberChange, Topology};
 use multigres_planner::etcd::{Bootstrap, MemberAction, MemberStep, Peer, PodState, plan};
 use tempfile::TempDir;
-use testbed::ProcessGroup;
 use testbed::binaries::ETCD;
+use testbed::{ProcessGroup, free_port};
 
 use super::access;
 use crate::installation::PATIENCE;
@@ -32,12 +32,8 @@ struct Members {
 impl Members {
     async fn start() -> anyhow::Result<Self> {
         let dir = tempfile::tempdir()?;
-        // Reserve all ports before the first one is released, so that they differ.
-        let listeners: Vec<_> =
-            (0..2 * SIZE).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0))).collect::<Result<_, _>>()?;
         let ports: Vec<u16> =
-            listeners.iter().map(|taken| Ok(taken.local_addr()?.port())).collect::<std::io::Result<_>>()?;
-        drop(listeners);
+            (0..2 * SIZE).map(|_| free_port(Ipv4Addr::LOCALHOST.into())).collect::<Result<_, _>>()?;
         let peer = |(name, port): (&&str, &u16)| Peer {
             name: (*name).to_owned(),
             url: format!("http://127.0.0.1:{port}"),
@@ -141,10 +137,15 @@ impl Members {
     /// Makes a change, and retries while etcd refuses it. etcd requires that all members have been connected for
     /// five seconds, and that a new one has caught up.
     async fn change(&self, change: &MemberChange) -> anyhow::Result<()> {
+        let before = self.state().await?.members;
         let done = async {
             while let Err(error) = Client.change_members(&self.access(0), change).await {
                 eprintln!("{error}");
                 tokio::time::sleep(Duration::from_millis(500)).await;
+                // A call that has timed out may have made the change.
+                if self.state().await.is_ok_and(|state| state.members != before) {
+                    break;
+                }
             }
         };
         tokio::time::timeout(PATIENCE, done).await.with_context(|| format!("{change:?}"))
@@ -160,14 +161,20 @@ async fn a_member_that_lost_its_volume_is_replaced() -> anyhow::Result<()> {
         members.settings = Bootstrap::formed(&members.peers, Some(&before.members)).data();
         members.lose(1)?;
         members.run_to_end(1)?;
-        let (mut done, mut joined) = (Vec::new(), false);
+        let (mut done, mut joined, began) = (Vec::new(), false, Instant::now());
         while done.len() < 3 {
             let state = if joined { members.all_started().await? } else { members.state().await? };
             members.settings = Bootstrap::formed(&members.peers, Some(&state.members)).data();
             let Some(MemberStep { action, .. }) =
                 plan(&members.pods().await, NAMES.len(), &state.members).step
             else {
-                bail!("no step is left, and the member is not there: {state:?}")
+                // There is no step during an election.
+                ensure!(
+                    began.elapsed() < PATIENCE,
+                    "no step is left, and the member is not there: {state:?}"
+                );
+                tokio::time::sleep(Duration::from_millis(100)).await;
+                continue;
             };
             match action {
                 MemberAction::Change(change) => {
@@ -227,9 +234,13 @@ async fn a_full_etcd_is_detected_and_rejects_writes() -> anyhow::Result<()> {
     let etcd = multigres_operator::topology::Etcd::new(&members.clients.join(","), None)?;
     let mut refused = None;
     for number in 0..64 {
-        if let Err(error) = etcd.put_if(&format!("/junk/{number}"), vec![0; 1 << 20], 0).await {
-            refused = Some(error.to_string());
-            break;
+        match etcd.put_if(&format!("/junk/{number}"), vec![0; 1 << 20], 0).await {
+            // On a busy machine, such a large write may time out.
+            Ok(_) | Err(Error::Unreachable { .. }) => {}
+            Err(error) => {
+                refused = Some(error.to_string());
+                break;
+            }
         }
     }
     let refused = refused.context("16 MiB were not enough")?;

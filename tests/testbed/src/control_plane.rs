@@ -1,6 +1,6 @@
 //! Starts a control plane, and connects to it.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
@@ -25,6 +25,7 @@ use crate::kubeconfig::{Cluster, client_config};
 use crate::kubectl::Kubectl;
 use crate::machine::{Machine, PROBE_INTERVAL};
 use crate::pki::Authority;
+use crate::ports::free_port;
 use crate::process::{ProcessEnded, ProcessGroup};
 use crate::state::State;
 use crate::volumes::{self, Storage};
@@ -265,12 +266,6 @@ impl Options {
         }
         tools
     }
-}
-
-/// A port that nobody uses at the moment.
-fn free_port(address: IpAddr) -> anyhow::Result<u16> {
-    let listener = TcpListener::bind((address, 0))?;
-    Ok(listener.local_addr()?.port())
 }
 
 fn port_was_taken(error: &anyhow::Error) -> bool {

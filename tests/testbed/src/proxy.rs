@@ -26,6 +26,7 @@ use tokio::sync::watch;
 
 use crate::background::Background;
 use crate::kubeconfig::{client_config, write_private};
+use crate::ports::free_port;
 
 pub use fault::{Answer, Fault};
 pub use request::Request;
@@ -69,7 +70,8 @@ impl Proxy {
         let mut config = client_config(kubeconfig).await?;
         config.auth_info = AuthInfo::default();
         config.read_timeout = None;
-        let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        let listener =
+            std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, free_port(Ipv4Addr::LOCALHOST.into())?))?;
         listener.set_nonblocking(true)?;
         let address = listener.local_addr()?;
         let proxied = kubeconfig.with_extension(format!("proxy-{}", address.port()));
@@ -171,7 +173,7 @@ async fn serve(
     }
 }
 
-/// Listens on a port again. An outgoing connection of a client may use it for a moment.
+/// Listens on a port again. Another program may use it for a moment.
 async fn bind(address: SocketAddr) -> TcpListener {
     loop {
         match TcpListener::bind(address).await {

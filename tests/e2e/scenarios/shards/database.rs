@@ -13,11 +13,11 @@ use multigres_crds::v1alpha1::{MultigresCluster, READY, ShardAddress, Truth, con
 use serde_json::{Value, json};
 use testbed::Plugin;
 use tokio::process::Command;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::NAMESPACE;
 use crate::bench::{Bench, OPERATOR};
-use crate::cluster::{INTERVAL, Manifest, PATIENCE};
+use crate::cluster::{Manifest, PATIENCE, patiently};
 use crate::watch::Watch;
 
 pub const POSTGRES: &str = "localhost/multigres/pgctld:v0.1.0";
@@ -33,23 +33,6 @@ pub struct Database<'b> {
     shards: Vec<ShardAddress>,
     plugin: Plugin,
     _watch: Watch,
-}
-
-/// Repeats a step until it succeeds. The instances of several shards overload a small node, so they start slowly, and the
-/// orchestrators may replace a primary at any time.
-pub async fn patiently<T, F: Future<Output = anyhow::Result<T>>>(step: impl Fn() -> F) -> anyhow::Result<T> {
-    let mut last = String::new();
-    let repeated = async {
-        loop {
-            match step().await {
-                Ok(value) => return value,
-                Err(error) => last = format!("{error:#}"),
-            }
-            sleep(INTERVAL).await;
-        }
-    };
-    let result = timeout(2 * PATIENCE, repeated).await;
-    result.context(last)
 }
 
 impl<'b> Database<'b> {

@@ -8,10 +8,10 @@ use multigres_crds::v1alpha1::{DrillResult, MultiShard};
 use serde_json::{Value, json};
 
 use super::NAMESPACE;
-use super::database::{Database, patiently};
+use super::database::Database;
 use crate::bench::{Bench, delete_namespace};
 use crate::buckets::serve_buckets;
-use crate::cluster::{Manifest, create_namespace};
+use crate::cluster::{Manifest, create_namespace, patiently};
 
 const SOURCE: &str = "source";
 const RANGES: [&str; 2] = ["0-80", "80-inf"];

@@ -21,8 +21,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// Objects that are worked on at once.
-const concurrency = 8
+// Objects that are worked on at once. With more, reviews on a busy machine may exceed the time limit of the webhooks.
+const concurrency = 2
 
 // An answer is what a tool says of one object.
 type answer struct {
