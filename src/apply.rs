@@ -42,6 +42,10 @@ pub const MANAGER: &str = "multigres-operator";
 /// Time in which a watch is expected to report a new object. Until then, the object is not looked up.
 pub const CACHE_DELAY: Duration = Duration::from_secs(5);
 
+/// Time until the second and last attempt to remove a field that was back as soon as the object was written. A person may
+/// have added it at that moment, while another program would add it again.
+const SECOND_ATTEMPT: Duration = Duration::from_secs(30);
+
 /// Parameters of a patch by the operator that is not an apply.
 pub fn patch_params() -> PatchParams {
     PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() }
@@ -169,13 +173,21 @@ impl WantedObject<'_> {
     }
 }
 
+/// A state that still differed from the manifest after a write.
+#[derive(Clone, Copy)]
+struct Reversal {
+    compared: Digests,
+    /// Time from which the object is written once more. A dry run cannot show if an added field would be removed.
+    retry_at: Option<Instant>,
+}
+
 /// Applies manifests.
 pub struct Applier {
     client: Client,
     /// States that still differ after a write, because another program changes the object each time.
-    reverted: Comparisons,
+    reverted: Comparisons<Reversal>,
     /// States that are equivalent.
-    verified: Comparisons,
+    verified: Comparisons<Digests>,
     /// Time at which each owner last created an object, unless it has lost one since.
     created: PerObject<Instant>,
 }
@@ -244,9 +256,8 @@ impl Applier {
             self.remember_comparison(object, &live, &immutable);
             return Ok(Applied::new(Outcome::Unchanged, immutable, &live));
         }
-        // The dry run is an apply, which removes no added field. Such a field is from an edit during the last write.
-        if drift.added.is_empty()
-            && self.was_reverted(object, &live)
+        let reversal = self.reversal(object, &live);
+        if reversal.is_some_and(|reversal| reversal.retry_at.is_none_or(|time| Instant::now() < time))
             && let Some(error) = self.would_differ(api, key, &desired).await?
         {
             return Err(error);
@@ -255,9 +266,13 @@ impl Applier {
         let fixed = self.correct(api, key, &desired, live, &drift).await?;
         let rest = Drift::between(&desired, &fixed, MANAGER);
         if !rest.is_none() {
-            self.reverted.insert(object.owner_uid, key, object.compared_with(&fixed));
+            let is_retried = !rest.added.is_empty() && (reversal.is_none() || rest != drift);
+            let retry_at = is_retried.then(|| Instant::now() + SECOND_ATTEMPT);
+            let compared = object.compared_with(&fixed);
+            self.reverted.insert(object.owner_uid, key, Reversal { compared, retry_at });
             return Err(reverted_by_others(key, &rest, &fixed));
         }
+        self.reverted.remove(object.owner_uid, key);
         self.remember_comparison(object, &fixed, &immutable);
         Ok(Applied::new(reverted.map_or(Outcome::Updated, Outcome::Reverted), immutable, &fixed))
     }
@@ -334,9 +349,10 @@ impl Applier {
         Ok((!rest.is_none()).then(|| reverted_by_others(key, &rest, &written)))
     }
 
-    /// True if another program left the object in this state after the last write.
-    fn was_reverted(&self, object: &WantedObject<'_>, live: &Value) -> bool {
-        self.reverted.get(object.owner_uid, &object.key) == Some(object.compared_with(live))
+    /// The reversal of the last write, if it has left the object in this state.
+    fn reversal(&self, object: &WantedObject<'_>, live: &Value) -> Option<Reversal> {
+        let last = self.reverted.get(object.owner_uid, &object.key);
+        last.filter(|reversal| reversal.compared == object.compared_with(live))
     }
 
     /// Returns the existing object, or creates it. If the object most likely does not exist, it is not looked up

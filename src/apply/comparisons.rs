@@ -31,18 +31,18 @@ impl ShortKey {
 }
 
 /// The last comparison of each object, by the uid of its owner.
-pub struct Comparisons(PerObject<HashMap<ShortKey, Digests>>);
+pub struct Comparisons<T>(PerObject<HashMap<ShortKey, T>>);
 
-impl Comparisons {
+impl<T: Copy + Send + 'static> Comparisons<T> {
     pub fn new(memories: &Memories, name: &'static str) -> Self {
         Self(PerObject::new(memories, name))
     }
 
-    pub fn get(&self, owner_uid: &str, key: &ObjectKey) -> Option<Digests> {
+    pub fn get(&self, owner_uid: &str, key: &ObjectKey) -> Option<T> {
         self.0.lock().get(owner_uid)?.get(&ShortKey::of(key)).copied()
     }
 
-    pub fn insert(&self, owner_uid: &str, key: &ObjectKey, compared: Digests) {
+    pub fn insert(&self, owner_uid: &str, key: &ObjectKey, compared: T) {
         self.0.update(owner_uid, |objects| objects.insert(ShortKey::of(key), compared));
     }
 

@@ -57,17 +57,18 @@ async fn an_outdated_cache_is_noticed_also_if_an_immutable_field_differs() {
     }
 }
 
-#[tokio::test]
-async fn a_field_that_is_added_during_a_correction_is_removed_by_the_next_one() {
+#[tokio::test(start_paused = true)]
+async fn a_field_that_is_added_during_its_removal_is_removed_once_more() {
     let (manifest, owner) = (deployment("wanted"), owner());
     let mut live = with_owner(&manifest, &owner);
     live["spec"]["paused"] = true.into();
     live["metadata"]["managedFields"] = json!([{ "manager": "kubectl", "operation": "Update", "fieldsV1": { "f:spec": { "f:paused": {} } } }]);
     let (applier, methods) = applier(&live);
-    for pass in 1..=2 {
+    for (pause, expected) in [(0, 1), (0, 1), (1, 2), (0, 2), (100, 2)] {
+        tokio::time::advance(SECOND_ATTEMPT * pause).await;
         let result = applier.ensure(&manifest, &owner, Cached::NotListed).await;
         assert!(matches!(result, Err(ApplyError::RevertedByOthers { .. })), "{result:?}");
         let replacements = methods.lock().unwrap().iter().filter(|method| **method == Method::PUT).count();
-        assert_eq!(replacements, pass);
+        assert_eq!(replacements, expected);
     }
 }
