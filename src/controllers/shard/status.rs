@@ -60,7 +60,7 @@ pub async fn report(
     });
     let shown = decision.proven_roles.as_ref().unwrap_or(roles);
     // The readiness in the status is read later. A pod that is ready by then has only just returned.
-    let is_rejoining = state.is_rejoining || ready < expected.len();
+    let is_rejoining = state.is_rejoining || (!state.is_paused && ready < expected.len());
     let (serving, following) = (serving(shown), following(shown, &expected, is_rejoining));
     // Without poolers, there is nothing to poll. But the root to which instances move has none yet, and no watch of
     // the shard reports its orchestrators.
