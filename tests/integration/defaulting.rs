@@ -164,7 +164,6 @@ async fn the_samples_of_the_proposal_get_only_expected_defaults() {
     }
 }
 
-/// Client-side and server-side apply behave alike.
 /// Waits for the only status of a paused cluster. kubectl would take its write for a difference or a conflict.
 async fn until_reported(namespace: &Namespace<'_>, name: &str) {
     let is_reported =
@@ -172,6 +171,7 @@ async fn until_reported(namespace: &Namespace<'_>, name: &str) {
     namespace.until("multigrescluster", name, "has a status", is_reported).await;
 }
 
+/// Client-side and server-side apply behave alike.
 #[tokio::test]
 async fn applying_a_manifest_again_changes_nothing() {
     let namespace = namespace("defaults-again").await;

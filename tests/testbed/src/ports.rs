@@ -13,11 +13,16 @@ const STRIDE: u32 = 1009;
 
 /// A port that nobody uses at the moment, and that this process has not got recently.
 pub fn free_port(address: IpAddr) -> anyhow::Result<u16> {
+    Ok(listen(address)?.local_addr()?.port())
+}
+
+/// Listens on such a port.
+pub fn listen(address: IpAddr) -> anyhow::Result<TcpListener> {
     static TRIED: AtomicU32 = AtomicU32::new(0);
     let start = std::process::id() % COUNT * STRIDE;
     (0..COUNT)
         .filter_map(|_| u16::try_from(FIRST + (start + TRIED.fetch_add(1, Ordering::Relaxed)) % COUNT).ok())
-        .find(|port| TcpListener::bind((address, *port)).is_ok())
+        .find_map(|port| TcpListener::bind((address, port)).ok())
         .with_context(|| format!("no port of {address} is free"))
 }
 

@@ -26,7 +26,7 @@ use tokio::sync::watch;
 
 use crate::background::Background;
 use crate::kubeconfig::{client_config, write_private};
-use crate::ports::free_port;
+use crate::ports;
 
 pub use fault::{Answer, Fault};
 pub use request::Request;
@@ -70,8 +70,7 @@ impl Proxy {
         let mut config = client_config(kubeconfig).await?;
         config.auth_info = AuthInfo::default();
         config.read_timeout = None;
-        let listener =
-            std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, free_port(Ipv4Addr::LOCALHOST.into())?))?;
+        let listener = ports::listen(Ipv4Addr::LOCALHOST.into())?;
         listener.set_nonblocking(true)?;
         let address = listener.local_addr()?;
         let proxied = kubeconfig.with_extension(format!("proxy-{}", address.port()));
