@@ -20,6 +20,8 @@ pub use traces::TraceExport;
 /// Log levels of the libraries that call the API server. They log the debug form of errors, which the operator
 /// already reports as plain text.
 const QUIET: &str = "kube_client=error,kube_runtime=error";
+/// Target of the message at the end of each reconciliation. Users' filters name it, so it does not follow its module.
+pub const RECONCILIATIONS: &str = "multigres_operator::controllers::controller";
 /// Default filter.
 pub const FILTER: &str = "info";
 /// The default format of the log.

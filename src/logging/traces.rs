@@ -48,7 +48,7 @@ impl TraceExport {
     pub fn layer(&self) -> LogLayer {
         let spans = Targets::new()
             .with_target("multigres_operator", LevelFilter::INFO)
-            .with_target("multigres_operator::controllers::controller", LevelFilter::DEBUG)
+            .with_target(super::RECONCILIATIONS, LevelFilter::DEBUG)
             .with_target("multigres_webhooks", LevelFilter::DEBUG);
         tracing_opentelemetry::layer().with_tracer(self.0.tracer(install::NAME)).with_filter(spans).boxed()
     }

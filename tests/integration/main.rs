@@ -21,6 +21,7 @@ mod installation;
 mod ipv6;
 mod leadership;
 mod lifecycle;
+mod logs;
 mod mistakes;
 mod neighbors;
 mod obstacles;

@@ -24,6 +24,7 @@ use tracing::{Instrument, Span};
 use super::stores::Waker;
 use super::work_queue::{Group, WorkQueue};
 use crate::controllers::context::{Context, Error};
+use crate::logging::RECONCILIATIONS;
 use crate::memory::PerObject;
 use crate::observe::{ClusterIndex, ObjectKey};
 
@@ -177,7 +178,7 @@ async fn reconcile<K: Controlled>(key: ObjectKey, object: Arc<K>, context: Arc<C
     let result = Box::pin(object.reconcile(context.clone()).instrument(span.clone())).await;
     let duration = started.elapsed();
     let _entered = span.enter();
-    tracing::debug!(milliseconds = duration.as_secs_f64() * 1000.0, "reconciled");
+    tracing::debug!(target: RECONCILIATIONS, milliseconds = duration.as_secs_f64() * 1000.0, "reconciled");
     context.metrics.reconciled(K::KIND.as_str(), duration, result.as_ref().map(|_| ()).map_err(|_| "status"));
     let next = result.unwrap_or_else(|error| {
         tracing::warn!(%error, "reconciliation failed");
