@@ -93,28 +93,15 @@ fn unpack(package: &str, file: &str, to: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// An archive of Debian's packages.
-pub struct Archive {
-    label: &'static str,
-    /// Its address for machines whose apt does not use it, such as those with Ubuntu.
-    origin: &'static str,
-}
-
-/// The archive of a release of Debian.
-pub const RELEASE: Archive = Archive { label: "Debian", origin: "http://deb.debian.org/debian" };
-/// The archive with its security updates.
-pub const SECURITY: Archive =
-    Archive { label: "Debian-Security", origin: "http://deb.debian.org/debian-security" };
-
-/// Mirror of an archive on this machine.
-pub fn mirror(archive: &Archive) -> anyhow::Result<String> {
+/// The address from which apt gets the archive with a label. A machine with Ubuntu has none for those of Debian.
+pub fn mirror(label: &str) -> anyhow::Result<Option<String>> {
     let sites = run(Command::new("apt-get").args([
         "indextargets",
         "--format=$(REPO_URI)",
         "Created-By: Packages",
-        &format!("Label: {}", archive.label),
+        &format!("Label: {label}"),
     ]))?;
-    Ok(sites.lines().next().unwrap_or(archive.origin).to_owned())
+    Ok(sites.lines().next().map(str::to_owned))
 }
 
 fn missing() -> Vec<&'static str> {

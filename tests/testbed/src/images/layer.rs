@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::UNIX_EPOCH;
 
+use anyhow::Context;
 use sha2::{Digest, Sha256};
 
 use crate::cache::{self, hex};
@@ -121,11 +122,20 @@ fn open(tar: File, digest: String) -> anyhow::Result<Layer> {
     Ok(Layer { size: tar.metadata()?.len(), tar, digest })
 }
 
+/// The address of Debian's security updates: that of apt, or else the one beside the archive that debootstrap has used.
+fn security_mirror(rootfs: &Path) -> anyhow::Result<String> {
+    if let Some(mirror) = packages::mirror("Debian-Security")? {
+        return Ok(mirror);
+    }
+    let sources = fs::read_to_string(rootfs.join("etc/apt/sources.list"))?;
+    let archive = sources.split_whitespace().find(|word| word.contains("://"));
+    Ok(format!("{}-security", archive.context("debootstrap has named no archive")?.trim_end_matches('/')))
+}
+
 /// Installs a Debian in its own mount namespace, because the installation mounts file systems and may be
 /// interrupted.
 fn bootstrap(base: &Debian, rootfs: &Path) -> anyhow::Result<()> {
     let Debian { suite, packages, setup, updates } = *base;
-    let mirror = packages::mirror(&packages::RELEASE)?;
     let mut isolated = Command::new("nice");
     isolated.args(["-n", "10", "unshare", "--mount", "--propagation=private", "--"]);
     isolated
@@ -137,13 +147,10 @@ fn bootstrap(base: &Debian, rootfs: &Path) -> anyhow::Result<()> {
         .arg(format!("--include={packages}"))
         .arg(suite)
         .arg(rootfs)
-        .arg(mirror);
+        .args(packages::mirror("Debian")?);
     run(&mut isolated)?;
-    let updates = if updates.is_empty() {
-        String::new()
-    } else {
-        format!("{} {updates}", packages::mirror(&packages::SECURITY)?)
-    };
+    let updates =
+        if updates.is_empty() { String::new() } else { format!("{} {updates}", security_mirror(rootfs)?) };
     let mut configured = Command::new("chroot");
     configured.arg(rootfs).args(["sh", "-c", setup]).env("LANG", "C.UTF-8").env("UPDATES", updates);
     run(&mut configured)?;
