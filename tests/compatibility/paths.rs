@@ -11,11 +11,14 @@ use syn::{Fields, Ident, ImplItem, Item, TraitItem, Type, UseTree, Visibility};
 use super::offer::{Bounds, Offer};
 use super::source::{Located, Source, declared, option};
 
-pub const LIBRARIES: [&str; 3] = ["crds", "webhooks", "certs"];
+/// The library crates of a tree. Older releases have no planner.
+pub fn libraries(tree: &Path) -> impl Iterator<Item = &'static str> {
+    ["crds", "webhooks", "certs", "planner"].into_iter().filter(|name| tree.join(name).exists())
+}
 
 pub fn add(tree: &Path, offer: &mut Offer) {
     let mut macros = String::new();
-    for name in LIBRARIES {
+    for name in libraries(tree) {
         let mut source = Source::default();
         source.expand(name, &tree.join(name).join("src/lib.rs"), &macros);
         let library = Library { source: &source, name, methods: BTreeMap::new() }.with_methods();

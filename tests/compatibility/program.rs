@@ -10,7 +10,7 @@ use syn::visit::{self, Visit};
 use syn::{Expr, Field, GenericArgument, Item, PathArguments, Type};
 
 use super::offer::{Bounds, Offer};
-use super::paths::LIBRARIES;
+use super::paths::libraries;
 use super::source::{Located, Source, declared, option};
 
 /// Commands that print JSON, and the type that they print. It had two spellings for `validate`.
@@ -20,8 +20,7 @@ pub fn add(tree: &Path, offer: &mut Offer) {
     let mut source = Source::default();
     source.read("operator", &tree.join("src/lib.rs"));
     source.read("main", &tree.join("src/main.rs"));
-    // Older releases have no planner.
-    for name in LIBRARIES.into_iter().chain(tree.join("planner").exists().then_some("planner")) {
+    for name in libraries(tree) {
         source.read(name, &tree.join(name).join("src/lib.rs"));
     }
     let named = |name: &str| source.find("operator::cli", &syn::parse_str(name).unwrap());

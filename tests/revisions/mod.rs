@@ -1,8 +1,8 @@
 //! Pod templates of a revision never change, so that an upgrade of the operator restarts no pod.
 //!
 //! `revision-1.jsonl` contains the samples and 200 generated clusters, each with digests of its pod templates at
-//! revision 1. Each later file contains the digests of the same clusters at one revision. It is written while this
-//! revision is the newest one, and never changes.
+//! revision 1. Each later file contains the digests of the same clusters at one revision. It is written when this
+//! revision is released, and never changes.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -106,7 +106,7 @@ fn the_pod_templates_of_a_revision_never_change() {
     check(None, &previous);
     check(Some(FIRST), &previous);
     for revision in FIRST + 1..=NEWEST {
-        let next = if revision < NEWEST {
+        let next = if revision < NEWEST || file(revision).exists() {
             let next = recorded(revision);
             check(Some(revision), &next);
             next
@@ -124,7 +124,7 @@ fn the_pod_templates_of_a_revision_never_change() {
     }
 }
 
-/// Run this before you add a newer revision.
+/// Run this for a release that has a new revision.
 #[test]
 #[ignore = "writes a file that is committed"]
 fn record_the_newest_revision() {
