@@ -21,8 +21,11 @@ UNCHECKED_SCRIPTS := $(addprefix src/build/,bucket_keys.sh check_bucket.sh hang.
 SCRIPTS = $(filter-out $(UNCHECKED_SCRIPTS),$(patsubst ./%,%,$(shell \
 	find . \( -name .git -o -name target \) -prune -o -type f \( -name '*.sh' -o -path './.ci/*' \) -print)))
 
+# tests/tiers.txt has the tests of each.
+TIERS := test test-api test-node test-all
+
 # Property tests try the same cases in each run. Another number gives other cases.
-test check: export PROPTEST_RNG_SEED ?= 1
+$(TIERS) check: export PROPTEST_RNG_SEED ?= 1
 
 .DEFAULT_GOAL := help
 
@@ -32,22 +35,29 @@ IMAGE ?= multigres-operator:$(VERSION)
 IMAGE_ARGS := --build-arg VERSION=$(VERSION) --build-arg COMMIT=$$(git rev-parse --short=12 HEAD 2>/dev/null) \
 	$(foreach name,BUILDER BASE PROFILE,$(if $($(name)),--build-arg $(name)=$($(name)))) $(IMAGE_FLAGS)
 
-.PHONY: image image-test help test check lint format-check clippy shellcheck integration fuzz e2e upgrade soak soak-anything
+.PHONY: image image-test help $(TIERS) real-nodes check lint format-check clippy shellcheck integration fuzz e2e upgrade soak soak-anything
 .PHONY: soak-differential soak-world soak-memory soak-roundtrip soak-node testbed testbed-real testbed-program operator-program generate demo demo-down
 
 help: ## Show this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
-test: export TESTBED_REAL = $(REAL_NODES)
-test: ## Check formatting and lints, and run all tests, on real nodes too if possible. Prints the minutes of each phase
-	@echo "fuzz: only the corpus is replayed here; make fuzz runs libFuzzer"
+test: ## Run the lints and the main tests, on a real node too if possible: what CI runs
+test-api: ## Run the other tests that need no real node, among them the load tests
+test-node: real-nodes ## Run the short scenarios of faults and changes on real nodes
+test-all: ## Run test, test-api and test-node, and check that they use each permission of the operator
+
+test test-node test-all: export TESTBED_REAL = $(REAL_NODES)
+$(TIERS):
 	@[ -n "$(REAL_NODES)" ] || echo "e2e: skipped here: $(NO_REAL_NODES)"
-	@tests/run.sh $(CARGO_TEST)
+	@tests/run.sh $@ $(CARGO_TEST)
+
+real-nodes:
+	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }
 
 check: format-check clippy ## Check formatting and clippy's lints, and run the unit tests. ONLY=rollout selects some
 	$(CARGO_TEST) --lib $(ONLY)
 
-lint: format-check clippy shellcheck ## Check formatting and lints only
+lint: format-check shellcheck clippy ## Check formatting and lints only
 
 format-check:
 	$(CARGO) fmt --all --check
@@ -65,14 +75,12 @@ integration: ## Run the tests against real API servers. ONLY=passwords selects t
 	$(CARGO_TEST) --test integration $(ONLY)
 
 e2e: export TESTBED_REAL = 1
-e2e: testbed-real ## Run all tests on real nodes, also long ones. ONLY=failover,hang selects some
-	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }
+e2e: real-nodes testbed-real ## Run all tests on real nodes, also long ones. ONLY=failover,hang selects some
 	[ -n "$(ONLY)" ] || $(CARGO_TEST) --test testbed -- --include-ignored node:: workers::
-	$(CARGO_TEST) --test e2e -- --include-ignored $(ONLY)
+	$(CARGO_TEST) --test e2e -- $(ONLY)
 
 upgrade: export TESTBED_REAL = 1
-upgrade: $(if $(FROM),testbed-real) ## Upgrade the operator from FROM=COMMIT to this version under a running database
-	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }
+upgrade: real-nodes $(if $(FROM),testbed-real) ## Upgrade the operator from FROM=COMMIT to this version under a running database
 	@[ -n "$(FROM)" ] || { echo "name the commit to upgrade from: make upgrade FROM=COMMIT" >&2; exit 1; }
 	tests/e2e/upgrade.sh $(FROM)
 
@@ -103,9 +111,8 @@ soak-node: export TESTBED_REAL = 1
 soak-node: export SOAK = 1
 soak-node: export REPEATS ?= 30
 soak-node: export PARALLEL ?= 3
-soak-node: testbed-real ## Repeat scenarios REPEATS=30 times on a busy real node, PARALLEL=3 at a time
-	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }
-	$(CARGO_TEST) --test e2e -- --include-ignored $(ONLY)
+soak-node: real-nodes testbed-real ## Repeat scenarios REPEATS=30 times on a busy real node, PARALLEL=3 at a time
+	$(CARGO_TEST) --test e2e -- $(ONLY)
 
 fuzz: ## Search for failing inputs with libFuzzer. ONLY=handler selects a target, FUZZ_SECONDS=600 runs each for longer
 	@tests/fuzz/fuzz.sh $(ONLY)
@@ -134,8 +141,7 @@ image: ## Build the image with docker or buildah. IMAGE=name:tag sets its name, 
 	elif command -v buildah >/dev/null; then buildah build $(IMAGE_ARGS) --tag $(IMAGE) .; \
 	else echo "cannot build the image: install buildah, or install docker and start its daemon" >&2; exit 1; fi
 
-image-test: testbed-real ## Build the image without registries, and install the chart with it on a real node; PROFILE=dev is faster
-	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }
+image-test: real-nodes testbed-real ## Build the image without registries, and install the chart with it on a real node; PROFILE=dev is faster
 	tests/image/image.sh
 
 generate: ## Regenerate the committed files: messages, the chart, the CRDs, deploy/install.yaml, generated docs, the fuzz corpus

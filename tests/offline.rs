@@ -10,4 +10,5 @@ mod docs;
 mod import;
 mod postgres;
 mod revisions;
+mod tiers;
 mod validate;

@@ -1,27 +1,30 @@
 #!/usr/bin/env bash
-# The phases of `make test`, and the minutes of each: run.sh CARGO TEST ARGUMENTS...
+# Runs a tier of the tests, and prints the minutes of each phase: run.sh TIER CARGO TEST ARGUMENTS...
 #
-# A failed build of the operator ends the run. After any other failure, the remaining phases still run. Work beside the
-# real node gets only the CPU time that the node leaves, because its scenarios have time limits.
+# tiers.txt gives each test its phase. Cheap phases come first. `make test` ends after the first one that fails, and the
+# longer tiers go on.
 # shellcheck disable=SC2317,SC2329 # `phase` calls the functions.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 
-cargo_test=("$@")
-logs=${CARGO_TARGET_DIR:-target}/tmp
-phases=$logs/phases.txt
-# A control group for that work, in version 1 or 2. A nice value would not count against pods, which have their own groups.
-idle=/sys/fs/cgroup/cpu/make-test-$$
-[[ -d ${idle%/*} ]] || idle=/sys/fs/cgroup/make-test-$$
+tier=$1
+cargo_test=("${@:2}")
+tmp=${CARGO_TARGET_DIR:-target}/tmp
+log=$tmp/$tier.log
+plan=$tmp/tiers.txt
+phases=()
+outcome=passed
 
 # Runs a command, and adds its name, time and result to the table of phases.
 phase() {
     local name=$1 began=$SECONDS result=ok
     shift
     printf '\n── %s\n' "$name"
-    "$@" || result=FAILED
-    printf '%-46s %5s  %s\n' "$name" "$(minutes $((SECONDS - began)))" "$result" >>"$phases"
-    [[ $result == ok ]]
+    "$@" || result=FAILED outcome=FAILED
+    phases+=("$(printf '%-40s %5s  %s' "$name" "$(minutes $((SECONDS - began)))" "$result")")
+    [[ $result == ok ]] && return
+    [[ $tier == test ]] && finish
+    return 1
 }
 
 minutes() {
@@ -30,87 +33,95 @@ minutes() {
 }
 
 finish() {
-    wait
-    # A phase that was killed has no line, so the successful ones are counted.
-    local result=FAILED
-    if (($(grep -c ' ok$' "$phases") == $(grep -c '^ *phase "' tests/run.sh))); then result=passed; fi
-    printf '\n%-46s %5s\n' "phase (indented: can run beside the next one)" min
-    cat "$phases"
-    echo "make test $result in $(minutes $SECONDS) minutes; $(grep -s '^e2e: ' "$logs/e2e.log" || echo 'e2e: not run')"
-    [[ $result == passed ]]
+    printf '\n%7s  %s\n' seconds "slowest tests"
+    sed -nE 's/^test ([^ ]+) .*<([0-9]+)\.[0-9]+s>$/\2 \1/p' "$log" | sort -rn | awk 'NR <= 10 { printf "%7d  %s\n", $1, $2 }'
+    printf '\n%-40s %5s\n' phase min
+    printf '%s\n' "${phases[@]}"
+    grep '^e2e: ' "$log"
+    awk '/^test result: / { passed += $4; failed += $6 } END { printf "%d passed, %d failed\n", passed, failed }' "$log"
+    echo "make $tier $outcome in $(minutes $SECONDS) minutes"
+    [[ $outcome == passed ]]
     exit
 }
 
 target() { make --no-print-directory "$@"; }
 
-# The test programs that no other phase runs, as arguments of cargo.
-other_programs() {
+build() {
+    target testbed-program || return
+    # This mostly waits for downloads.
+    "${CARGO_TARGET_DIR:-target}/debug/testbed" build --clients ${TESTBED_REAL:+--real} &
+    local status=0
+    "${cargo_test[@]}" --no-run --tests || status=$?
+    wait $! && ((status == 0)) && all_tests | awk -f tests/tiers/sort.awk tests/tiers.txt - >"$plan"
+}
+
+# Prints "PROGRAM TEST" for all tests but the unit tests.
+all_tests() {
     "${cargo_test[0]}" metadata --no-deps --format-version 1 |
-        grep -o '"kind":\["test"\],"crate_types":\["bin"\],"name":"[^"]*' | sed 's/.*"/--test=/' |
-        grep -vx -e --test=e2e -e --test=integration -e --test=testbed
+        grep -o '"kind":\["test"\],"crate_types":\["bin"\],"name":"[^"]*' | sed 's/.*"//' |
+        while read -r program; do
+            "${cargo_test[@]}" --quiet --test "$program" -- --list | sed -n "s/^\(.*\): test$/$program \1/p" || exit
+        done
 }
 
-# The tests without an API server that start PostgreSQL, and so have time limits.
-postgresql=(import:: differential::)
-
-without_time_limits() {
-    local programs
-    mapfile -t programs < <(other_programs)
-    ((${#programs[@]} > 0)) && "${cargo_test[@]}" --no-fail-fast --bins "${programs[@]}" -- "${postgresql[@]/#/--skip=}"
+# Runs tests, and logs the seconds of each: timed CARGO-ARGUMENTS... -- LIBTEST-ARGUMENTS...
+timed() {
+    # These options of libtest are unstable. Only the test programs get the variable, because cargo would build anew.
+    local runner='target."cfg(all())".runner = ["env", "RUSTC_BOOTSTRAP=1"]' options=(-Zunstable-options --report-time)
+    if [[ $tier == test ]]; then options+=(--fail-fast); fi
+    "${cargo_test[@]}" --config "$runner" "$@" "${options[@]}" | tee --append "$log"
 }
 
-e2e() { "${cargo_test[@]}" --test e2e 2>&1 | tee "$logs/e2e.log"; }
-
-# The phases that can wait for CPU time.
-patient_phases() {
-    phase "  build the other tests" "${cargo_test[@]}" --no-run --tests
-    phase "  clippy" target clippy
-    phase "  tests without time limits" without_time_limits
+# Runs the tests of a phase in tiers.txt: tests_of PHASE LIBTEST-ARGUMENTS...
+tests_of() {
+    local program programs names status=0
+    mapfile -t programs < <(awk -v phase="$1" '$1 == phase { print $2 }' "$plan" | uniq)
+    ((${#programs[@]} > 0)) || { echo "the phase $1 has no tests: correct tests/tiers.txt" >&2 && return 1; }
+    for program in "${programs[@]}"; do
+        mapfile -t names < <(sed -n "s/^$1 $program //p" "$plan")
+        # Each phase keeps its logs for `conduct`.
+        if [[ $program == e2e ]]; then
+            EVIDENCE_OF=$1 "${cargo_test[@]}" --test e2e -- "$(IFS=, && echo "${names[*]}")" | tee --append "$log"
+        else
+            EVIDENCE_OF=$1 timed --test "$program" -- --exact "${names[@]}" "${@:2}"
+        fi || status=1
+    done
+    return $status
 }
 
-# Fails without root, and before Linux 5.15.
-create_idle_group() { mkdir "$idle" && [[ -f $idle/cpu.idle ]] && echo 1 >"$idle/cpu.idle"; }
-
-beside_e2e() {
-    echo "$BASHPID" >"$idle/cgroup.procs" || return
-    # The scenarios need cargo's lock of the target directory first.
-    until grep -qs '^running\|^error' "$logs/e2e.log"; do sleep 1; done
-    patient_phases
-}
-
-# The operator's requests in all tests against its permissions, and its logs for readable messages without passwords.
+# The operator's requests in all phases against its permissions, and its logs for readable messages without passwords.
 conduct() {
     local skipped=()
-    # Without real nodes, some permissions are not used.
-    if [[ -z ${TESTBED_REAL:-} ]]; then skipped=(--skip every_granted_permission_is_used); fi
-    "${cargo_test[@]}" --test offline -- --ignored conduct:: "${skipped[@]}"
+    [[ $tier == test-all && -n ${TESTBED_REAL:-} ]] || skipped+=(--skip every_granted_permission_is_used)
+    timed --test offline -- --ignored conduct:: "${skipped[@]}"
 }
+
+has() { [[ $tier == "$1" || $tier == test-all ]]; }
 
 # Background jobs ignore Ctrl-C.
 trap 'kill 0' INT
-trap 'rmdir "$idle" 2>/dev/null' EXIT
-mkdir -p "$logs"
-rm -rf "$logs/evidence" "$logs"/{e2e,beside-e2e}.log "$phases"
+mkdir -p "$tmp"
+rm -rf "$tmp/evidence"
+: >"$log"
+# Integration tests mostly wait, so more of them run at once than there are cores.
+waiting=--test-threads=${RUST_TEST_THREADS:-$(($(nproc) * 2))}
 
-phase "format, testbed, shellcheck" target format-check shellcheck || finish
-
-phase "  programs and images" "${CARGO_TARGET_DIR:-target}/debug/testbed" build --clients ${TESTBED_REAL:+--real} &
-building=$!
-phase "build the operator" "${cargo_test[@]}" --no-run --test e2e || finish
-wait "$building" || finish
-
-if [[ -n ${TESTBED_REAL:-} ]] && create_idle_group 2>/dev/null; then
-    beside_e2e >"$logs/beside-e2e.log" 2>&1 &
-else
-    patient_phases
+if has test; then phase "lints" target lint; fi
+phase "build" build || finish
+if has test; then
+    phase "unit tests" timed --lib --bins --
+    phase "offline tests" tests_of offline
+    phase "admission and reconciling" tests_of integration "$waiting"
+    phase "main job on a real node" tests_of main-job
 fi
-phase "scenarios on a real node" e2e
-wait
-cat "$logs/beside-e2e.log" 2>/dev/null
-
-phase "unit tests" "${cargo_test[@]}" --no-fail-fast --lib
-phase "tests with PostgreSQL" "${cargo_test[@]}" --test offline -- "${postgresql[@]}"
-phase "tests of the testbed" "${cargo_test[@]}" --test testbed
-phase "integration tests" target integration
+if has test-api; then
+    phase "tests with PostgreSQL" tests_of postgresql
+    phase "other tests with API servers" tests_of api "$waiting"
+    phase "load tests" tests_of load --test-threads=1
+fi
+if has test-node; then
+    phase "tests of the testbed's nodes" tests_of testbed
+    phase "faults and changes on real nodes" tests_of faults
+fi
 phase "conduct in all tests" conduct
 finish

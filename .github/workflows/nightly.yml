@@ -1,4 +1,4 @@
-# Runs every scenario on a real node, also the long ones, and the upgrade from each release.
+# Runs all tiers of the tests, every scenario on a real node, and the upgrade from each release.
 name: nightly
 
 on:
@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [e2e, upgrade FROM=2c2692a, upgrade FROM=2c53765c]
+        target: [test-all, e2e, upgrade FROM=2c2692a, upgrade FROM=2c53765c, upgrade FROM=81d183f5]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:

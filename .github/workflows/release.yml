@@ -22,7 +22,7 @@ jobs:
       run: test "$GITHUB_REF_NAME" = "v$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -n 1)"
     - name: Lists of packages, by which promtool is found
       run: sudo apt-get update --quiet
-    - run: make test
+    - run: make test-all
 
   image:
     needs: test

@@ -1,4 +1,4 @@
-# Runs all tests for every change, except those on real nodes, which need root.
+# Runs the main tests for every change, except those on a real node, which needs root.
 name: test
 
 on:

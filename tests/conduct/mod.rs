@@ -2,7 +2,7 @@
 //! and contain no values of Secrets.
 //!
 //! Integration and end-to-end tests write audit logs and the operator's logs (`testbed::evidence`). These tests
-//! read them, so `make test` runs them last.
+//! read them, so each tier runs them last.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -122,7 +122,7 @@ fn every_used_permission_is_granted() {
 }
 
 #[test]
-#[ignore = "reads what all other tests left: run by make test"]
+#[ignore = "reads what all other tests left: run by make test-all"]
 fn every_granted_permission_is_used() {
     let used: BTreeSet<Right> = REQUESTS.iter().flat_map(taken).collect();
     let is_unseen = |(verb, group, resource): &Right| {

@@ -2,8 +2,7 @@
 //!
 //! Most scenarios share a node, and all run in the given order. After a failure, the remaining ones still run.
 //! `report.rs` writes a report. A scenario is retried once after a timeout, and never after a wrong result. `make e2e`
-//! runs all of them, `make e2e ONLY=failover,hang` those with one of these texts in their names, and `make test` all
-//! except the long ones.
+//! runs all of them, and `make e2e ONLY=failover,hang` those with one of these texts in their names.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::large_futures, reason = "there is one of each")]
@@ -31,6 +30,7 @@ mod watch;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Instant;
 use std::{fs, io};
 
 use anyhow::Context;
@@ -64,6 +64,7 @@ impl Runner {
             return Ok(Completion::ignored_with(reason));
         }
         let mut shared = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
+        let began = Instant::now();
         let mut result = self.attempt(scenario, &mut shared)?;
         if !soak::is_wanted() && result.as_ref().is_err_and(is_timeout) {
             // On a busy machine, any step can exceed its time limit. A soak run counts such failures.
@@ -71,6 +72,8 @@ impl Runner {
             self.retries.fetch_add(1, Ordering::Relaxed);
             result = self.attempt(scenario, &mut shared)?;
         }
+        // The form of libtest, which `tests/run.sh` reads.
+        println!("\ntest {} took <{:.3}s>", scenario.name, began.elapsed().as_secs_f64());
         result.map_err(|error| in_words(&error)).map(|()| Completion::Completed)
     }
 
@@ -115,7 +118,8 @@ impl Runner {
         // An exit of the operator may be the cause of a timeout, so it takes precedence.
         let result = bench.exits.check().and(result);
         self.report.end(result.as_ref().err().map(|error| format!("{error:#}")));
-        if result.is_err() {
+        if let Err(error) = &result {
+            eprintln!("{} failed: {error:#}", scenario.name);
             self.runtime.block_on(async {
                 bench.diagnose().await?;
                 if scenario.own_nodes.is_some() {
@@ -167,7 +171,7 @@ fn main() -> ExitCode {
     };
     let trials = SCENARIOS.iter().filter(is_due).map(|scenario| {
         let runner = Arc::clone(&runner);
-        Trial::ignorable_test(scenario.name, move || runner.run(scenario)).with_ignored_flag(scenario.long)
+        Trial::ignorable_test(scenario.name, move || runner.run(scenario))
     });
     let conclusion = libtest_mimic::run(&arguments, trials.collect());
     runner.end(&mut runner.shared.lock().unwrap_or_else(PoisonError::into_inner)).unwrap();

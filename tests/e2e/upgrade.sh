@@ -16,4 +16,4 @@ if [[ ! -x $earlier ]]; then
     (cd "$sources" && CARGO_TARGET_DIR=$directory/target cargo build --locked --package multigres-operator --bin multigres-operator)
     cp "$directory/target/debug/multigres-operator" "$earlier"
 fi
-UPGRADE_FROM=$earlier cargo test --workspace --features multigres-operator/otlp --test e2e -- --include-ignored
+UPGRADE_FROM=$earlier cargo test --workspace --features multigres-operator/otlp --test e2e

@@ -1,4 +1,4 @@
-//! The list of all scenarios, in the order in which they run.
+//! The list of all scenarios, in the order in which they run. `tests/tiers.txt` selects the short ones.
 
 mod backups;
 mod boundary;
@@ -60,8 +60,6 @@ pub struct Scenario {
     pub title: &'static str,
     /// True if the scenario also supports long runs (`make soak`).
     pub soaks: bool,
-    /// True if the scenario takes long. `make test` does not run it, but `make e2e` does.
-    pub long: bool,
     /// The nodes of a scenario that does not run on the shared one.
     pub own_nodes: Option<fn() -> NodeOptions>,
     pub play: Play,
@@ -92,20 +90,9 @@ macro_rules! scenario {
             name: concat!(stringify!($theme), "::", stringify!($name)),
             title: $title,
             soaks: false,
-            long: false,
             own_nodes: None,
             play: |bench| Box::pin($theme::$name(bench)),
         }
-    };
-}
-
-/// A scenario that takes long.
-macro_rules! long {
-    (soak $theme:ident::$name:ident, $title:literal) => {
-        Scenario { long: true, ..soak!($theme::$name, $title) }
-    };
-    ($theme:ident::$name:ident, $title:literal) => {
-        Scenario { long: true, ..scenario!($theme::$name, $title) }
     };
 }
 
@@ -129,50 +116,59 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(failover::a_deleted_primary_is_replaced, "The primary's pod is deleted"),
     scenario!(failover::a_killed_primary_recovers, "The primary's PostgreSQL is killed"),
     scenario!(hang::a_hanging_primary_is_restarted, "The primary's PostgreSQL hangs"),
-    long!(hang::a_slow_crash_recovery_is_not_interrupted, "A crash recovery takes long"),
-    long!(
+    scenario!(hang::a_slow_crash_recovery_is_not_interrupted, "A crash recovery takes long"),
+    scenario!(
         failover::a_diverged_primary_follows_the_new_one,
         "An isolated primary writes WAL that no standby has"
     ),
     scenario!(failover::a_drain_evicts_one_instance_at_a_time, "kubectl drain evicts two instances"),
     soak!(handover::the_primary_moves_without_a_failed_statement, "Switchovers in a row"),
-    long!(interruptions::the_operator_is_killed_in_each_step, "Handovers lose the operator"),
-    long!(interruptions::the_successor_is_killed_in_each_step, "Handovers lose the successor"),
-    long!(interruptions::a_drain_ends_the_wait_for_a_checkpoint, "A drain meets a slow checkpoint"),
-    long!(interruptions::an_aborted_rewind_is_replaced_by_a_copy, "A rewind is aborted"),
+    scenario!(interruptions::the_operator_is_killed_in_each_step, "Handovers lose the operator"),
+    scenario!(interruptions::the_successor_is_killed_in_each_step, "Handovers lose the successor"),
+    scenario!(interruptions::a_drain_ends_the_wait_for_a_checkpoint, "A drain meets a slow checkpoint"),
+    scenario!(interruptions::an_aborted_rewind_is_replaced_by_a_copy, "A rewind is aborted"),
     scenario!(clients::clients_reach_postgresql_directly, "Direct access, and a long statement"),
-    long!(clients::the_table_of_clients_is_true, "Drivers and tools connect"),
-    long!(
+    scenario!(clients::the_table_of_clients_is_true, "Drivers and tools connect"),
+    scenario!(
         clients::gateways_drain_and_share_their_certificate,
         "A gateway drains, and direct access gets TLS"
     ),
     scenario!(plugin::kubectl_multigres_manages_a_database, "kubectl multigres manages a database"),
     scenario!(failures::databases_survive_a_kubelet_restart, "The kubelet is killed"),
-    long!(failures::databases_survive_an_outage_of_etcd, "etcd is unreachable for a minute"),
-    long!(failures::databases_survive_the_loss_of_etcd, "etcd loses all data"),
-    long!(failures::a_failover_works_without_the_operator, "A failover without the operator"),
-    long!(password::a_changed_password_is_applied, "The superuser's password is changed"),
-    long!(password::a_quorum_with_a_wrong_password_recovers, "A wrong password for two of three instances"),
+    scenario!(failures::databases_survive_an_outage_of_etcd, "etcd is unreachable for a minute"),
+    scenario!(failures::databases_survive_the_loss_of_etcd, "etcd loses all data"),
+    scenario!(failures::a_failover_works_without_the_operator, "A failover without the operator"),
+    scenario!(password::a_changed_password_is_applied, "The superuser's password is changed"),
+    scenario!(
+        password::a_quorum_with_a_wrong_password_recovers,
+        "A wrong password for two of three instances"
+    ),
     scenario!(password::a_lost_password_is_restored, "The password Secret is deleted"),
-    long!(logins::a_role_writes_while_its_password_changes, "The password of an application's role changes"),
+    scenario!(
+        logins::a_role_writes_while_its_password_changes,
+        "The password of an application's role changes"
+    ),
     scenario!(
         privileges::an_owner_gets_only_what_it_declares,
         "An owner shadows the names in the operator's SQL"
     ),
     scenario!(boundary::another_namespace_changes_nothing, "A cluster of another namespace names this etcd"),
-    long!(renewal::clients_get_a_renewed_certificate, "The certificate of a gateway is renewed"),
+    scenario!(renewal::clients_get_a_renewed_certificate, "The certificate of a gateway is renewed"),
     scenario!(reads::standbys_serve_reads, "Clients read from standbys"),
-    long!(reads::reads_fail_without_standbys, "Clients read without a standby"),
+    scenario!(reads::reads_fail_without_standbys, "Clients read without a standby"),
     scenario!(scaling::a_pool_grows_and_shrinks, "A pool grows and shrinks"),
-    long!(scaling::a_primary_is_scaled_away, "A pool loses the instance that leads"),
+    scenario!(scaling::a_primary_is_scaled_away, "A pool loses the instance that leads"),
     scenario!(backups::a_standby_takes_backups, "Backups by request and by schedule"),
-    long!(backups::a_backup_survives_a_killed_operator, "The operator is killed in the middle of a backup"),
+    scenario!(
+        backups::a_backup_survives_a_killed_operator,
+        "The operator is killed in the middle of a backup"
+    ),
     scenario!(backups::a_failover_does_not_wait_for_a_backup, "The primary's pod is deleted during a backup"),
     soak!(backups::the_archive_stops_growing, "Rounds of writing and full backups"),
-    long!(backups::a_failing_archive_is_reported, "WAL cannot be archived"),
-    long!(certificates::certificates_are_renewed_automatically, "Certificates between instances expire"),
+    scenario!(backups::a_failing_archive_is_reported, "WAL cannot be archived"),
+    scenario!(certificates::certificates_are_renewed_automatically, "Certificates between instances expire"),
     scenario!(stranded::a_stranded_standby_follows_again, "An unfinished election strands a standby"),
-    long!(
+    scenario!(
         stranded::a_primary_with_only_stranded_standbys_is_replaced,
         "An unfinished election strands all standbys"
     ),
@@ -181,97 +177,121 @@ pub const SCENARIOS: &[Scenario] = &[
         "A standby streams from another one"
     ),
     scenario!(volumes::volumes_grow_online, "Volumes are expanded"),
-    long!(volumes::a_full_volume_causes_a_failover, "A volume is full"),
+    scenario!(volumes::a_full_volume_causes_a_failover, "A volume is full"),
     scenario!(volumes::a_lost_volume_is_restored_from_a_backup, "A volume is lost"),
-    long!(volumes::a_lost_instance_is_recreated, "An instance cannot be repaired"),
-    long!(volumes::volumes_grow_while_a_pool_shrinks, "One update expands volumes and removes two instances"),
+    scenario!(volumes::a_lost_instance_is_recreated, "An instance cannot be repaired"),
+    scenario!(
+        volumes::volumes_grow_while_a_pool_shrinks,
+        "One update expands volumes and removes two instances"
+    ),
     scenario!(rollout::a_missing_image_disrupts_only_one_instance, "An image that does not exist"),
     scenario!(rollout::a_new_image_is_rolled_out, "A new image"),
-    long!(rollout::new_resources_are_rolled_out, "New resources, and a restart"),
-    long!(forced::a_rollout_without_a_primary_is_forced, "New resources for a shard without a primary"),
+    scenario!(rollout::new_resources_are_rolled_out, "New resources, and a restart"),
+    scenario!(forced::a_rollout_without_a_primary_is_forced, "New resources for a shard without a primary"),
     scenario!(
         restore::a_database_is_restored_to_a_point_in_time,
         "A point in time is restored into another database"
     ),
-    long!(restore::a_damaged_backup_is_found, "Drills find damaged backups"),
-    long!(restore::every_target_is_restored, "Every kind of restore target"),
-    long!(
+    scenario!(restore::a_damaged_backup_is_found, "Drills find damaged backups"),
+    scenario!(restore::every_target_is_restored, "Every kind of restore target"),
+    scenario!(
         restore::every_repository_is_restored,
         "Restores from a volume, a bucket and unusable repositories"
     ),
-    long!(privileges::shadowed_names_are_restored_safely, "A database with shadowed names is restored"),
+    scenario!(privileges::shadowed_names_are_restored_safely, "A database with shadowed names is restored"),
     soak!(copies::a_slow_copy_resumes, "A backup and the first copy of an instance are slow"),
     soak!(recovery::every_offered_time_is_restored, "Offered times are restored after faults of the archive"),
-    long!(repository::an_interrupted_first_backup_is_repeated, "The first backup of a shard is interrupted"),
-    long!(repository::a_lost_repository_is_started_again, "The repository is emptied"),
-    long!(repository::a_cluster_is_created_again_without_its_repository, "Only data volumes are retained"),
-    long!(repository::backups_move_to_a_bucket, "Backups move from a volume to a bucket"),
-    long!(copies::a_slow_restore_shows_its_progress, "The Job of a restore is slow"),
-    long!(copies::copies_are_compared, "The speed of copies, and that of plain pgBackRest"),
-    long!(corrections::a_cluster_without_data_is_corrected, "Immutable fields change before there is data"),
-    long!(new_bucket::an_unusable_bucket_is_reported, "A new database cannot use its bucket"),
-    long!(
+    scenario!(
+        repository::an_interrupted_first_backup_is_repeated,
+        "The first backup of a shard is interrupted"
+    ),
+    scenario!(repository::a_lost_repository_is_started_again, "The repository is emptied"),
+    scenario!(
+        repository::a_cluster_is_created_again_without_its_repository,
+        "Only data volumes are retained"
+    ),
+    scenario!(repository::backups_move_to_a_bucket, "Backups move from a volume to a bucket"),
+    scenario!(copies::a_slow_restore_shows_its_progress, "The Job of a restore is slow"),
+    scenario!(copies::copies_are_compared, "The speed of copies, and that of plain pgBackRest"),
+    scenario!(
+        corrections::a_cluster_without_data_is_corrected,
+        "Immutable fields change before there is data"
+    ),
+    scenario!(new_bucket::an_unusable_bucket_is_reported, "A new database cannot use its bucket"),
+    scenario!(
         external::the_full_form_runs_on_external_topologies,
         "Table groups, external etcd, and a user's own password"
     ),
-    long!(
+    scenario!(
         proposal::the_proposals_manifest_comes_online,
         "The manifest of the proposal, and a minor update of PostgreSQL"
     ),
-    long!(proposal::postgresql_15_of_an_official_image_runs, "The official image of PostgreSQL 15"),
-    long!(proposal::postgresql_17_of_an_official_image_runs, "The official image of PostgreSQL 17"),
-    long!(proposal::postgresql_18_of_an_official_image_runs, "The official image of PostgreSQL 18"),
-    long!(imports::a_dump_is_imported, "A dump of a plain PostgreSQL is imported"),
-    long!(
+    scenario!(proposal::postgresql_15_of_an_official_image_runs, "The official image of PostgreSQL 15"),
+    scenario!(proposal::postgresql_17_of_an_official_image_runs, "The official image of PostgreSQL 17"),
+    scenario!(proposal::postgresql_18_of_an_official_image_runs, "The official image of PostgreSQL 18"),
+    scenario!(imports::a_dump_is_imported, "A dump of a plain PostgreSQL is imported"),
+    scenario!(
         imports::a_plain_postgresql_moves_under_pgbench,
         "A plain PostgreSQL is followed until the cutover"
     ),
-    long!(imports::an_abandoned_import_leaves_no_slot, "An import is given up"),
-    long!(imports::postgresql_15_is_upgraded_to_17, "A database is upgraded from PostgreSQL 15 to 17"),
-    long!(parameters::parameters_reach_every_instance, "Parameters of PostgreSQL change"),
-    long!(sizing::automatic_sizing_is_measured, "pgbench with and without automatic sizing"),
-    long!(soak bringup::clusters_come_up_without_help, "Clusters are created one after another"),
-    long!(neighbors::each_client_reaches_only_its_database, "Two databases fail over under open sessions"),
-    long!(neighbors::shared_gateways_are_separated, "Two stored databases get gateways of their own"),
-    long!(
+    scenario!(imports::an_abandoned_import_leaves_no_slot, "An import is given up"),
+    scenario!(imports::postgresql_15_is_upgraded_to_17, "A database is upgraded from PostgreSQL 15 to 17"),
+    scenario!(parameters::parameters_reach_every_instance, "Parameters of PostgreSQL change"),
+    scenario!(sizing::automatic_sizing_is_measured, "pgbench with and without automatic sizing"),
+    soak!(bringup::clusters_come_up_without_help, "Clusters are created one after another"),
+    scenario!(
+        neighbors::each_client_reaches_only_its_database,
+        "Two databases fail over under open sessions"
+    ),
+    scenario!(neighbors::shared_gateways_are_separated, "Two stored databases get gateways of their own"),
+    scenario!(
         rollout::an_exporter_that_never_ran_is_replaced,
         "An exporter whose image never existed is replaced"
     ),
-    long!(
+    scenario!(
         replicas::replicas_are_replaced_and_killed,
         "The operator's replicas are replaced, and killed, while users change clusters"
     ),
-    long!(
+    scenario!(
         upgrade::the_operator_is_upgraded_and_downgraded,
         "The operator is upgraded from an earlier build, and downgraded"
     ),
     scenario!(shards::two_shards_serve, "A database has two shards"),
-    long!(shards::the_proposals_shards_serve, "The sharded manifest of the proposal"),
-    long!(shards::each_shard_is_restored_from_a_volume, "Shards fail over, and are restored from volumes"),
-    long!(shards::each_shard_is_restored_from_a_bucket, "Shards fail over, and are restored from a bucket"),
-    long!(soak handover::two_voters_are_rolled_out, "A shard has two voters"),
-    long!(soak readers::a_reader_follows_each_primary, "A shard with a reader fails over"),
-    long!(soak speed::revisions_are_compared, "The speed of two revisions"),
-    long!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
-    long!(internal_tls::a_cluster_works_with_internal_tls, "TLS between the components"),
-    long!(network_policies::other_namespaces_reach_only_gateways, "Pods of other namespaces connect"),
-    long!(observability::components_serve_metrics, "Metrics of all components are read"),
-    long!(etcd::a_member_that_lost_its_volume_is_replaced, "An etcd member loses its volume"),
-    long!(etcd::members_are_added_and_removed, "The number of etcd members changes"),
+    scenario!(shards::the_proposals_shards_serve, "The sharded manifest of the proposal"),
+    scenario!(
+        shards::each_shard_is_restored_from_a_volume,
+        "Shards fail over, and are restored from volumes"
+    ),
+    scenario!(
+        shards::each_shard_is_restored_from_a_bucket,
+        "Shards fail over, and are restored from a bucket"
+    ),
+    soak!(handover::two_voters_are_rolled_out, "A shard has two voters"),
+    soak!(readers::a_reader_follows_each_primary, "A shard with a reader fails over"),
+    soak!(speed::revisions_are_compared, "The speed of two revisions"),
+    scenario!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
+    scenario!(internal_tls::a_cluster_works_with_internal_tls, "TLS between the components"),
+    scenario!(network_policies::other_namespaces_reach_only_gateways, "Pods of other namespaces connect"),
+    scenario!(observability::components_serve_metrics, "Metrics of all components are read"),
+    scenario!(etcd::a_member_that_lost_its_volume_is_replaced, "An etcd member loses its volume"),
+    scenario!(etcd::members_are_added_and_removed, "The number of etcd members changes"),
     scenario!(online::the_status_was_always_correct, "Errors of the status"),
-    long!(certificates::a_pair_outlives_its_certificate, "The certificate of two instances expires")
+    scenario!(certificates::a_pair_outlives_its_certificate, "The certificate of two instances expires")
         .on(NodeOptions::default),
     scenario!(nodes::the_node_of_the_primary_dies, "A node dies, and all are drained").on(nodes::workers),
-    long!(soak nodes::three_cells_survive_each_fault, "Nodes fail under the manifest for production")
+    soak!(nodes::three_cells_survive_each_fault, "Nodes fail under the manifest for production")
         .on(nodes::with_official_image),
-    long!(soak nodes::one_cell_survives_each_fault, "Nodes fail under a cluster with one cell")
+    soak!(nodes::one_cell_survives_each_fault, "Nodes fail under a cluster with one cell").on(nodes::workers),
+    scenario!(nodes::each_node_dies_in_turn, "Each member of etcd loses its node").on(nodes::workers),
+    scenario!(nodes::a_cell_with_most_voters_stops_writes, "A cell fails about which admission warns")
         .on(nodes::workers),
-    long!(nodes::each_node_dies_in_turn, "Each member of etcd loses its node").on(nodes::workers),
-    long!(nodes::a_cell_with_most_voters_stops_writes, "A cell fails about which admission warns")
+    scenario!(
+        nodes::the_only_orchestrator_dies_with_the_primary,
+        "The only orchestrator dies with the primary"
+    )
+    .on(nodes::workers),
+    scenario!(nodes::the_quick_start_depends_on_its_node, "The node of the quick start is drained and dies")
         .on(nodes::workers),
-    long!(nodes::the_only_orchestrator_dies_with_the_primary, "The only orchestrator dies with the primary")
-        .on(nodes::workers),
-    long!(nodes::the_quick_start_depends_on_its_node, "The node of the quick start is drained and dies")
-        .on(nodes::workers),
-    long!(nodes::assigned_user_ids_work, "The platform assigns the user ids").on(nodes::with_official_image),
+    scenario!(nodes::assigned_user_ids_work, "The platform assigns the user ids")
+        .on(nodes::with_official_image),
 ];

@@ -6,7 +6,7 @@
 //!
 //! `ANYTHING_SEQUENCES=200` runs 200 sequences, and `ANYTHING_SEEDS=1f,2e` runs those with these seeds. `ROUND=12`
 //! sets the number of sequences in a round, and `PARALLEL=3` the number of rounds at the same time. Each round has its
-//! own control plane. `regressions.txt` contains the seeds of sequences that have failed before. `make test` runs only
+//! own control plane. `regressions.txt` contains the seeds of sequences that have failed before. `make test-api` runs only
 //! these. A seed does not fix all steps, because some choose among the objects that exist at that moment.
 
 mod compare;

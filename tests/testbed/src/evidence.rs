@@ -18,9 +18,11 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// The directory for the logs of `program` below `root`. Its previous logs are removed.
+    /// The directory for the logs of `program` below `root`. Its previous logs are removed, except those of runs with
+    /// another value of the environment variable `EVIDENCE_OF`.
     pub fn of(root: &Path, program: &str) -> io::Result<Self> {
-        let directory = root.join(program);
+        let directory =
+            root.join(program).with_extension(std::env::var_os("EVIDENCE_OF").unwrap_or_default());
         absent_is_fine(fs::remove_dir_all(&directory))?;
         fs::create_dir_all(&directory)?;
         Ok(Self { directory, count: AtomicU32::new(0) })
