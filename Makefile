@@ -61,7 +61,7 @@ lint: format-check shellcheck clippy ## Check formatting and lints only
 
 format-check:
 	$(CARGO) fmt --all --check
-	! gofmt -l tests/testbed/gomod | grep .
+	! gofmt -l tests/testbed/gomod tests/clients | grep .
 
 clippy:
 	$(CARGO) clippy $(SELECTION) --all-targets -- -D warnings
