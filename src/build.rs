@@ -11,6 +11,7 @@ pub mod direct;
 pub mod internal_tls;
 pub mod ports;
 pub mod ranges;
+pub mod routes;
 pub mod secrets;
 
 mod bucket_check;

@@ -32,12 +32,13 @@ use crate::build::{Environment, METRICS_PORT, Manifest, READS, RESTARTED_AT};
 const MAX_VALUE: usize = 64;
 
 /// Arguments of containers, each with the setting from which it comes.
-const SETTINGS: [(&str, &str); 6] = [
+const SETTINGS: [(&str, &str); 7] = [
     ("--watch-targets=", "databases"),
     ("--topo-global-server-addresses=", "globalTopoServer.external"),
     ("--topo-etcd-tls-ca=", "globalTopoServer.external.tls"),
     ("--pg-tls-cert-file=", "multiGateway.tls"),
     ("--statement-timeout=", "statementTimeout"),
+    ("--connpool-global-capacity=", "connection"),
     ("--cell=", "readOnly pools"),
 ];
 /// Names of fields that say nothing without the field above them.

@@ -35,6 +35,8 @@ pub(crate) mod testing;
 
 use std::collections::BTreeSet;
 
+use std::time::Duration;
+
 use async_trait::async_trait;
 use futures::future::BoxFuture;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, TopologyReference, Truth};
@@ -45,7 +47,7 @@ pub use client::Client;
 pub use credentials::{ClientCredentials, ComponentTls};
 pub use error::Error;
 pub use etcd::Etcd;
-pub use handover::HandoverOrder;
+pub use handover::{DirectClients, HandoverOrder};
 pub use members::EtcdState;
 pub use merge::MalformedMessage;
 pub use multigres_planner::backup::{Expiry, StoredBackup};
@@ -188,6 +190,11 @@ pub trait Topology: Send + Sync + 'static {
         Err(Error::Absent)
     }
 
+    /// Ends the sessions of direct clients on a standby that have at least an age.
+    async fn end_sessions(&self, _global: &Access, _standby: &Id, _age: Duration) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
     /// Makes a standby follow the primary.
     async fn point_standby(
         &self,
@@ -209,6 +216,7 @@ pub trait Topology: Send + Sync + 'static {
         _shard: &MultiShardSpec,
         _order: &HandoverOrder,
         _hurry: BoxFuture<'_, ()>,
+        _clients: &dyn DirectClients,
     ) -> Result<String, String> {
         Err(Error::Absent.to_string())
     }

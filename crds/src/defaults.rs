@@ -61,3 +61,5 @@ pub const ETCD_PEER_PORT: i32 = 2380;
 pub const GATEWAY_SERVICE_PORT: i32 = 5432;
 /// Port of clients on a gateway's Service that read from standbys.
 pub const GATEWAY_READS_PORT: i32 = 5433;
+/// Port of PostgreSQL, and of the Services that lead to it without a gateway.
+pub const POSTGRES_PORT: i32 = 5432;

@@ -30,6 +30,10 @@ pub const POOL_TYPE: &str = "multigres.com/pool-type";
 pub const UNIT: &str = "multigres.com/unit";
 /// Label of pods and their workloads: `"true"` if the terminating pod of a primary waits for a handover.
 pub const AWAITS_HANDOVER: &str = "multigres.com/awaits-handover";
+/// Label of the Service of a primary: the pod to which it leads, or `none`.
+pub const PRIMARY: &str = "multigres.com/primary";
+/// Label of pods: `"true"` while the Service of the standbys leads to the pod.
+pub const SERVES_READS: &str = "multigres.com/serves-reads";
 /// Label: name of the role whose connection settings a Secret contains.
 pub const ROLE: &str = "multigres.com/role";
 /// Label: name of the schedule that created a backup.

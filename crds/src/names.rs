@@ -260,6 +260,21 @@ impl Shard<'_> {
         self.base().monitor().to_owned()
     }
 
+    /// Name of the Service that leads to the primary.
+    pub fn primary(&self) -> String {
+        self.base().primary().to_owned()
+    }
+
+    /// Name of the Service that leads to the standbys.
+    pub fn standbys(&self) -> String {
+        self.base().standbys().to_owned()
+    }
+
+    /// Name of the Secret with the certificate that the operator issues for PostgreSQL.
+    pub fn server_tls(&self) -> String {
+        self.base().server_tls().to_owned()
+    }
+
     /// Name of the Job that restores the shard, and of its claim.
     pub fn restore(&self) -> String {
         self.name() + "-restore"
@@ -313,6 +328,18 @@ impl ShardBase {
 
     pub fn pgbackrest(&mut self) -> &str {
         self.0.with("-pgbackrest")
+    }
+
+    pub fn primary(&mut self) -> &str {
+        self.0.with("-primary")
+    }
+
+    pub fn standbys(&mut self) -> &str {
+        self.0.with("-standbys")
+    }
+
+    pub fn server_tls(&mut self) -> &str {
+        self.0.with("-server-tls")
     }
 
     pub fn monitor(&mut self) -> &str {

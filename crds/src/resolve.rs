@@ -6,6 +6,7 @@
 mod backups;
 mod children;
 mod collection;
+mod connections;
 pub mod default_values;
 mod gateway;
 mod images;
@@ -28,6 +29,7 @@ pub use children::{
     shards, topology_is_managed,
 };
 pub use collection::{ChildType, Children, Collected};
+pub use connections::{connection, direct_tls, is_direct, pooled_connections, reserved_connections};
 pub use gateway::{claims_an_address, gateway, gateways_have_budget, reads_port};
 pub use images::{image_name, image_tag, pgctld_image, pooler_image, postgres_image};
 pub use objects::{ObjectOrigin, each_child, each_object};

@@ -3,7 +3,7 @@
 /// Revision of clusters that do not set one.
 pub const FIRST: i32 = 1;
 /// Newest revision, which new clusters get.
-pub const NEWEST: i32 = REVISION_6;
+pub const NEWEST: i32 = REVISION_7;
 
 /// The revisions after the first. [`Feature::since`] says what each adds.
 pub const REVISION_2: i32 = 2;
@@ -15,6 +15,8 @@ pub const REVISION_4: i32 = 4;
 pub const REVISION_5: i32 = 5;
 /// See [`REVISION_2`].
 pub const REVISION_6: i32 = 6;
+/// See [`REVISION_2`].
+pub const REVISION_7: i32 = 7;
 
 /// A property of the pod templates that older revisions lack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,6 +92,10 @@ pub enum Feature {
     PgctldCheck,
     /// Gateways and orchestrators notice that the node at the other end of an idle connection has died.
     Keepalives,
+    /// A new cluster gets `connection: Direct`, and automatic sizing allows enough connections for that.
+    DirectByDefault,
+    /// A transaction through a gateway may last a day, and half of a pooler's connections may be in one.
+    LongTransactions,
 }
 
 impl Feature {
@@ -125,6 +131,7 @@ impl Feature {
             | Self::ExporterRequests
             | Self::PgctldCheck
             | Self::Keepalives => REVISION_6,
+            Self::DirectByDefault | Self::LongTransactions => REVISION_7,
         }
     }
 

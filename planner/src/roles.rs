@@ -11,6 +11,8 @@ pub struct Roles {
     pub primary: Option<String>,
     /// The term of the primary.
     pub term: Option<i64>,
+    /// The end of the primary's WAL.
+    pub written: Option<u64>,
     /// Number of changes of the cohort in that term.
     pub subterm: i64,
     /// The pod that the standbys know as their primary, and its term, if it accepts no connection and no election has

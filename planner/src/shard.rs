@@ -17,6 +17,7 @@ mod recover;
 mod rejoin;
 mod repair;
 mod rollout;
+mod routes;
 mod safety;
 mod state;
 #[cfg(test)]
@@ -29,6 +30,7 @@ pub use cohort::Departure;
 pub use decide::{Decision, decide};
 pub use handover::{Answer, Handovers};
 pub use memory::ShardMemory;
+pub use routes::{PrimaryRoute, ReadRoutes};
 pub use safety::{Purpose, may_go};
 pub use state::{Growth, NewRoot, Outdated, Password, Pod, Pool, ShardState};
 pub use wait::{BackupWait, Wait};

@@ -1,12 +1,14 @@
-//! Changes of single fields of objects that have no manifest, because they are released, removed or paused.
+//! Changes of single fields of objects that have no manifest, or that must not get all of it now.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, ApiResource, DynamicObject, Patch, PatchParams};
 use multigres_crds::labels;
 use multigres_crds::v1alpha1::Retention;
 use serde_json::{Value, json};
 
-use super::{Applier, ApplyError, MANAGER, Version, raw};
+use super::{Applier, ApplyError, MANAGER, Version, is_gone, raw};
+use crate::build::Manifest;
 use crate::observe::{ObjectKey, Observed};
 
 /// Field of a StatefulSet that decides if the claims of removed pods are kept.
@@ -59,6 +61,37 @@ impl Applier {
             live = self.merge(&api, key, "pause", json!({ "spec": { "paused": true } })).await?;
         }
         Ok(Some(Version::of(&live)))
+    }
+
+    /// Gives a Service the labels and the selector of a manifest, in one request.
+    pub async fn select(&self, manifest: &Manifest, observed: &Observed) -> Result<(), ApplyError> {
+        let (key, body) = (manifest.key(), &manifest.body);
+        self.forget_observed(observed, &key);
+        let (labels, selector) = (&body["metadata"]["labels"], &body["spec"]["selector"]);
+        let patch = json!({ "metadata": { "labels": labels }, "spec": { "selector": selector } });
+        self.route(&manifest.resource, &key, patch).await
+    }
+
+    /// Sets or removes a label of a pod, by which a Service selects it.
+    pub async fn label_pod(
+        &self,
+        key: &ObjectKey,
+        label: &str,
+        value: Option<&str>,
+    ) -> Result<(), ApplyError> {
+        self.route(
+            &ApiResource::erase::<Pod>(&()),
+            key,
+            json!({ "metadata": { "labels": { label: value } } }),
+        )
+        .await
+    }
+
+    async fn route(&self, resource: &ApiResource, key: &ObjectKey, patch: Value) -> Result<(), ApplyError> {
+        match self.merge(&self.api(resource, &key.namespace), key, "route", patch).await {
+            Err(ApplyError::Api { source, .. }) if is_gone(&source) => Ok(()),
+            result => result.map(drop),
+        }
     }
 
     /// Changes some fields of an object. The name of the field manager ends with the purpose.

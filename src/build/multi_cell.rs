@@ -1,16 +1,16 @@
 //! Builds the objects of a `MultiCell`: multigateway, to which PostgreSQL clients connect.
 
-use k8s_openapi::api::core::v1::{Container, Service, ServiceSpec};
+use k8s_openapi::api::core::v1::{Container, Service};
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_crds::labels::Labels;
 use multigres_crds::resolve::{gateways_have_budget, reads_port};
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec, ServiceType};
+use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec};
 use multigres_crds::{defaults, names};
 
 use super::container::{ComponentContainer, port, with_read_only_root};
-use super::object::{deployment, metadata, one_may_be_missing, service, service_port, unless_empty};
+use super::object::{deployment, exposed, metadata, one_may_be_missing, service, service_port};
 use super::observability::with_metrics;
 use super::pod::{Pod, add_keepalives, annotate, renewed, spread_each_template};
 use super::ports::{GATEWAY_GRPC, GATEWAY_HTTP, GATEWAY_POSTGRES, GATEWAY_REPLICA};
@@ -98,22 +98,11 @@ fn drain_seconds(spec: &MultiCellSpec) -> i32 {
 }
 
 fn gateway_service(cell: &MultiCell, metadata: ObjectMeta, labels: &Labels) -> Service {
-    let wanted = &super::ranges::service(&cell.spec.multi_gateway.service);
-    let type_ = wanted.type_.unwrap_or_default();
+    let wanted = &cell.spec.multi_gateway.service;
     let port = wanted.port.unwrap_or(defaults::GATEWAY_SERVICE_PORT);
-    let metadata = ObjectMeta { annotations: unless_empty(&wanted.annotations), ..metadata };
     let reads = reads_port(wanted).map(|port| service_port(READS, port, GATEWAY_REPLICA));
     let ports = [service_port("postgres", port, GATEWAY_POSTGRES)].into_iter().chain(reads).collect();
-    let mut service = service(metadata, labels.selector(), ports);
-    service.spec = service.spec.map(|spec| ServiceSpec {
-        type_: Some(type_.as_str().to_owned()),
-        ip_family_policy: wanted.ip_family_policy.map(|policy| policy.as_str().to_owned()),
-        // The API server refuses source ranges for any other type.
-        load_balancer_source_ranges: unless_empty(&wanted.load_balancer_source_ranges)
-            .filter(|_| type_ == ServiceType::LoadBalancer),
-        ..spec
-    });
-    service
+    exposed(service(metadata, labels.selector(), ports), wanted)
 }
 
 fn pod<'a>(cell: &'a MultiCell, labels: &'a Labels) -> Pod<'a> {

@@ -11,14 +11,15 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{AccessMode, MultiShard, MultiShardSpec, MultiShardStatus, ShardPool};
 
 use super::object::{
-    headless_service, metadata, one_may_be_missing, selector, service, service_port, with_not_ready_pods,
+    POD_NAME, headless_service, metadata, one_may_be_missing, selector, service, service_port,
+    with_not_ready_pods,
 };
 use super::pod::{annotate, keep_together, renewed};
 use super::pooler::{self, Pooler};
 use super::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
 use super::{
     Build, Environment, Manifest, Ownership, bucket_check, first_backup, first_copy, internal_tls,
-    network_policy, parameters, recovery, shard_map, volume,
+    network_policy, parameters, recovery, routes, shard_map, volume,
 };
 
 /// Sets a script in the ConfigMap among the manifests of a shard.
@@ -37,7 +38,7 @@ impl Build for MultiShard {
         let instances = self.spec.pools.iter().map(|pool| pool.replicas).sum();
         let metadata = shard.metadata(shard.names().name());
         let (cluster, pods) = (&self.spec.cluster, &self.spec.pods);
-        let policy = if self.spec.direct_access.is_some() {
+        let policy = if self.spec.has_direct_access() {
             network_policy::clients_policy(metadata, &shard.labels, cluster, pods, env, vec![POSTGRES])
         } else {
             network_policy::policy(metadata, &shard.labels, cluster, pods, env)
@@ -47,6 +48,9 @@ impl Build for MultiShard {
         manifests.extend(shard_map::config_map(self));
         manifests.extend(shard.backup_volume());
         manifests.push(disruption_budget(self, instances));
+        if self.spec.is_direct() {
+            manifests.extend([routes::primary(self, None), routes::standbys(self)]);
+        }
         for pool in &self.spec.pools {
             let pool = PoolBuilder::of(&shard, pool);
             manifests.push(Manifest::new(&pool.service()));
@@ -65,9 +69,6 @@ pub fn disruption_budget(shard: &MultiShard, instances: i32) -> Manifest {
     let metadata = shard.metadata(shard.names().name());
     Manifest::new(&one_may_be_missing(metadata, shard.labels.selector(), instances))
 }
-
-/// Label in which the StatefulSet controller stores the name of each pod.
-const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 
 fn ports(shard: &MultiShardSpec) -> Vec<ServicePort> {
     let ports = [("http", POOLER_HTTP), ("grpc", POOLER_GRPC), ("postgres", POSTGRES)];

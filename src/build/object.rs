@@ -6,7 +6,10 @@ use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec}
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::api::ObjectMeta;
-use multigres_crds::v1alpha1::StringMap;
+use multigres_crds::v1alpha1::{GatewayService, ServiceType, StringMap};
+
+/// Label in which the StatefulSet controller stores the name of each pod.
+pub const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 
 /// Name, namespace and labels.
 pub fn metadata(name: String, namespace: &str, labels: StringMap) -> ObjectMeta {
@@ -48,6 +51,22 @@ pub fn deployment(
 pub fn service(metadata: ObjectMeta, selector: StringMap, ports: Vec<ServicePort>) -> Service {
     let spec = ServiceSpec { selector: Some(selector), ports: Some(ports), ..ServiceSpec::default() };
     Service { metadata, spec: Some(spec), status: None }
+}
+
+/// Gives a Service the type, the annotations and the ranges that a user wants.
+pub fn exposed(mut service: Service, wanted: &GatewayService) -> Service {
+    let wanted = super::ranges::service(wanted);
+    let type_ = wanted.type_.unwrap_or_default();
+    service.metadata.annotations = unless_empty(&wanted.annotations);
+    service.spec = service.spec.map(|spec| ServiceSpec {
+        type_: Some(type_.as_str().to_owned()),
+        ip_family_policy: wanted.ip_family_policy.map(|policy| policy.as_str().to_owned()),
+        // The API server refuses source ranges for any other type.
+        load_balancer_source_ranges: unless_empty(&wanted.load_balancer_source_ranges)
+            .filter(|_| type_ == ServiceType::LoadBalancer),
+        ..spec
+    });
+    service
 }
 
 /// A Service that gives each pod a DNS name.

@@ -5,7 +5,8 @@
 //! parameters each time a server starts. It is in the ConfigMap of the shard, together with the parameters.
 
 use k8s_openapi::api::core::v1::Container;
-use multigres_crds::resolve::log_sizes;
+use multigres_crds::parameter::find;
+use multigres_crds::resolve::{MAX_CONNECTIONS, log_sizes, reserved_connections};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 
@@ -21,12 +22,17 @@ const PG_CTL: &str = include_str!("parameters/pg_ctl.sh");
 const PG_REWIND: (&str, &str) = ("pg_rewind", include_str!("parameters/pg_rewind.sh"));
 /// A third one, which makes pgctld's checks of PostgreSQL cheap, and the programs that it stands for.
 const STATUS: (&str, [&str; 2]) = (include_str!("parameters/status.sh"), ["pg_isready", "psql"]);
+/// A client whose node has died loses its session and its locks after a minute, instead of two hours.
+const KEEPALIVES: [(&str, &str); 3] =
+    [("tcp_keepalives_idle", "30"), ("tcp_keepalives_interval", "10"), ("tcp_keepalives_count", "3")];
 
 /// True if the servers of a shard start with the script. Before revision 3, only shards with parameters do so.
 /// Since then, all of them do, because the retained data of a deleted database may need higher limits than
 /// Multigres sets.
 pub fn are_included(shard: &MultiShardSpec) -> bool {
-    shard.pods.has(Feature::ParameterFile) || !shard.parameters.is_empty() || shard.certificate().is_some()
+    shard.pods.has(Feature::ParameterFile)
+        || !shard.parameters.is_empty()
+        || direct::certificate_path(shard).is_some()
 }
 
 /// Files for the ConfigMap of a shard.
@@ -34,13 +40,28 @@ pub fn files(shard: &MultiShardSpec) -> Vec<(&'static str, String)> {
     if !are_included(shard) {
         return Vec::new();
     }
-    let [file, (name, script)] = included(&shard.parameters);
-    let script = if shard.certificate().is_some() { direct::with_tls(&script) } else { script };
-    let mut files = vec![file, (name, script), (PG_REWIND.0, PG_REWIND.1.to_owned())];
+    let mut files = included(&with_those_for_clients(shard)).to_vec();
+    files.push((PG_REWIND.0, PG_REWIND.1.to_owned()));
     if shard.pods.has(Feature::Watchdog) {
         files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
     }
     files
+}
+
+/// The parameters of a shard, and those that direct clients make necessary.
+fn with_those_for_clients(shard: &MultiShardSpec) -> StringMap {
+    let mut parameters = shard.parameters.clone();
+    if shard.is_direct() {
+        for (name, value) in
+            KEEPALIVES.into_iter().filter(|(name, _)| find(&shard.parameters, name).is_none())
+        {
+            parameters.insert(name.to_owned(), value.to_owned());
+        }
+        // Admission lets users reserve only fewer.
+        let reserved = reserved_connections(MAX_CONNECTIONS.among(&parameters));
+        parameters.insert("superuser_reserved_connections".to_owned(), reserved.to_string());
+    }
+    parameters
 }
 
 fn included(parameters: &StringMap) -> [(&'static str, String); 2] {
@@ -59,7 +80,7 @@ fn configuration(parameters: &StringMap) -> String {
 /// sizes of the volumes.
 pub fn read_at_start(shard: &MultiShardSpec) -> String {
     let log = log_sizes(shard.pools.iter().map(|pool| &pool.data_volume_claim_template));
-    let mut parameters = shard.parameters.clone();
+    let mut parameters = with_those_for_clients(shard);
     parameters.retain(|name, value| !log.iter().any(|(sized, size)| name == sized && value == size));
     configuration(&parameters)
 }

@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::{Container, EnvVar, PodTemplateSpec, Probe, Volume, VolumeMount};
 use multigres_crds::labels::Labels;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::resolve::{MAX_CONNECTIONS, OTHER_CONNECTIONS};
+use multigres_crds::resolve::{MAX_CONNECTIONS, pooled_connections};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
     MultiShardSpec, ResolvedContainer, S3Backup, SecretKeyReference, ShardPool, StringMap,
@@ -70,6 +70,10 @@ const MONITOR_PASSWORD: &str = "monitor-password";
 const SHARED_MEMORY: &str = "shared-memory";
 /// Limit of shared memory if PostgreSQL has no memory limit.
 const SHARED_MEMORY_LIMIT: &str = "1Gi";
+/// By default, a pooler ends a transaction 30 s after its last statement began, and has a fifth of its connections for
+/// transactions. Some limit must stay, because nothing else ends those of a gateway that has died.
+const TRANSACTIONS: [&str; 2] =
+    ["--connpool-user-reserved-inactivity-timeout=24h", "--connpool-reserved-ratio=0.5"];
 
 /// The pods of one pool.
 pub struct Pooler<'a> {
@@ -195,7 +199,8 @@ impl<'a> Pooler<'a> {
     /// certificates.
     fn pgctld_liveness(&self) -> Probe {
         let port = POSTGRES.to_string();
-        let mut probe = if self.shard.pods.has(Feature::HangProbes) || self.shard.certificate().is_some() {
+        let certificate = direct::certificate_path(self.shard);
+        let mut probe = if self.shard.pods.has(Feature::HangProbes) || certificate.is_some() {
             hang::postgresql(SOCKET_DIR, &port, PGDATA)
         } else {
             with_liveness_interval(http_get("/live", PGCTLD_HTTP))
@@ -206,8 +211,8 @@ impl<'a> Pooler<'a> {
         if self.shard.is_backed_up_by_standbys() {
             probe = pgbackrest::reloading(probe, own_image::pgbackrest_server(self.pool));
         }
-        if self.shard.certificate().is_some() {
-            probe = direct::reloading(probe);
+        if let Some(path) = certificate {
+            probe = direct::reloading(probe, path);
         }
         if key_reload::volume(self.shard).is_some() {
             probe = key_reload::updating(probe);
@@ -218,7 +223,8 @@ impl<'a> Pooler<'a> {
     fn multipooler(&self) -> Container {
         let (names, in_multigres) = (self.shard.names(), self.shard.in_multigres());
         let hostname = pooler_host("$(POD_NAME)", self.namespace, self.env);
-        let connections = MAX_CONNECTIONS.among(&self.shard.parameters) - OTHER_CONNECTIONS;
+        let connections =
+            pooled_connections(MAX_CONNECTIONS.among(&self.shard.parameters), self.shard.is_direct());
         let (cell, topology) = if self.shard.has_readers_in(self.pool) {
             (names::readers_cell(&self.pool.cell), topology::of_readers(&self.shard.global_topology))
         } else {
@@ -235,11 +241,14 @@ impl<'a> Pooler<'a> {
             format!("--pg-port={POSTGRES}"),
             format!("--socket-file={SOCKET_DIR}/.s.PGSQL.{POSTGRES}"),
             format!("--grpc-socket-file={POOLER_DIR}/multipooler.sock"),
-            format!("--connpool-global-capacity={}", connections.max(1)),
+            format!("--connpool-global-capacity={connections}"),
             "--service-map=grpc-pooler".to_owned(),
         ];
         if self.shard.is_backed_up_by_standbys() {
             args.extend(pgbackrest::client_args());
+        }
+        if self.shard.pods.has(Feature::LongTransactions) {
+            args.extend(TRANSACTIONS.map(str::to_owned));
         }
         let multipooler = ComponentContainer {
             name: "multipooler",

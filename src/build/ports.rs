@@ -27,7 +27,7 @@ pub const PGCTLD_GRPC: i32 = 17000;
 /// TLS server of pgBackRest.
 pub const PGBACKREST: i32 = 8432;
 /// PostgreSQL itself.
-pub const POSTGRES: i32 = 5432;
+pub const POSTGRES: i32 = multigres_crds::defaults::POSTGRES_PORT;
 /// Metrics of a gateway, an orchestrator, a pooler or the admin server.
 pub const METRICS: i32 = 9464;
 /// Metrics of pgctld, which shares its pod with a pooler.

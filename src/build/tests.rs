@@ -174,10 +174,8 @@ fn golden_secrets() {
     let record = shard.spec.database_record.clone().unwrap();
     let secrets = [
         secrets::password(&shard, "p@ss/word"),
-        secrets::connection(&shard, &record, Some("p@ss/word")),
-        secrets::connection(&shard, &record, None),
+        secrets::connection(&shard, &record, Some("p@ss/word"), None),
+        secrets::connection(&shard, &record, None, None),
     ];
     insta::assert_snapshot!("secrets", yaml(&secrets));
-    let uri = &secrets::connection_data("users_db", &record, Some("p@ss/word"))["uri"];
-    assert!(uri.starts_with("postgresql://postgres:p%40ss%2Fword@"), "{uri}");
 }

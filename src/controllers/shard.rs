@@ -3,8 +3,8 @@
 pub mod restore;
 
 mod act;
-mod backup_tls;
 mod backups;
+mod certificates;
 mod drill;
 mod extensions;
 mod failover;
@@ -17,6 +17,7 @@ mod objects;
 mod observe;
 mod readiness;
 mod returns;
+mod routes;
 mod shard_map;
 mod status;
 mod superuser;

@@ -1,16 +1,18 @@
 //! Announces changes after which some clients can no longer connect, or can do less.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use multigres_crds::defaults::GATEWAY_SERVICE_PORT;
-use multigres_crds::resolve::{Children, reads_port};
+use multigres_crds::resolve::{Children, MAX_CONNECTIONS, pooled_connections, reads_port};
 use multigres_crds::v1alpha1::{
-    DatabaseRole, Gateway, GatewayService, IpFamilyPolicy, MultiCellSpec, MultiShard, MultiShardSpec,
-    NetworkPolicySettings, RoleAccess, ServiceType,
+    Connection, DatabaseRole, Gateway, GatewayService, IpFamilyPolicy, MultiCellSpec, MultiShard,
+    MultiShardSpec, NetworkPolicySettings, RoleAccess, ServiceType,
 };
+use multigres_webhooks::report::shorten;
 
 use super::{Consequence, Disruption};
 use crate::build::ranges;
+use crate::build::secrets::SUPERUSER;
 
 /// Lists the changes that restrict clients.
 pub fn restricted(before: &Children, after: &Children) -> Vec<Consequence> {
@@ -30,8 +32,11 @@ pub fn restricted(before: &Children, after: &Children) -> Vec<Consequence> {
     let leads = |shard: &&MultiShard| shard.spec.leads_database();
     let after: Vec<&MultiShard> = after.shards.iter().filter(leads).collect();
     for old in before.shards.iter().filter(leads) {
-        let new = after.iter().find(|new| new.spec.database == old.spec.database);
-        lines.extend(new.and_then(|new| roles(&old.spec, &new.spec)));
+        let Some(new) = after.iter().find(|new| new.spec.database == old.spec.database) else { continue };
+        let (old, new) = (&old.spec, &new.spec);
+        lines.extend(roles(old, new));
+        let changes = secrets(old, new).into_iter().chain(services(old, new));
+        lines.extend(changes.map(|change| format!("database {:?}: {change}", new.database)));
     }
     lines.into_iter().map(|line| (Disruption::ClientsRestricted, line)).collect()
 }
@@ -115,6 +120,41 @@ fn narrows<T: PartialEq>(old: &[T], new: &[T]) -> bool {
     !new.is_empty() && (old.is_empty() || old.iter().any(|peer| !new.contains(peer)))
 }
 
+/// Changes of the connection Secrets of a database that follow from `connection`.
+fn secrets(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
+    let kept = new.roles().iter().filter(|role| old.roles().iter().any(|old| old.name == role.name));
+    let mut changes: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for role in [SUPERUSER].into_iter().chain(kept.map(|role| role.name.as_str())) {
+        let change = match (old.connection_of(role), new.connection_of(role)) {
+            (old, new) if old == new => continue,
+            (_, Some(Connection::Direct)) => "lead to the primary instead of a gateway",
+            (Some(Connection::Direct), _) => "lead to a gateway instead of the primary",
+            _ => "get other parameters in their URIs",
+        };
+        changes.entry(change).or_default().push(role);
+    }
+    let line = |(change, roles): (&str, Vec<&str>)| {
+        format!("the Secrets of {} {change}", shorten(&roles.join(", "), 40))
+    };
+    changes.into_iter().map(line).collect()
+}
+
+/// The change of what a database offers to direct clients.
+fn services(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
+    if new.is_direct() && !old.is_direct() {
+        let [old, new] = [old, new]
+            .map(|shard| pooled_connections(MAX_CONNECTIONS.among(&shard.parameters), shard.is_direct()));
+        return Some(format!(
+            "direct clients get TLS only after the restart; poolers get {old} → {new} connections"
+        ));
+    }
+    let old = old.primary_service.as_ref()?.exposure();
+    match &new.primary_service {
+        Some(new) => exposure(&old, &new.exposure()).map(|change| format!("primaryService: {change}")),
+        None => Some("the Services of its primaries and standbys are removed".to_owned()),
+    }
+}
+
 /// Roles of a database that have fewer rights than before.
 fn roles(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
     let (old_roles, new_roles) = (&old.database_record.as_ref()?.roles, &new.database_record.as_ref()?.roles);
@@ -159,6 +199,52 @@ mod tests {
             children(&serde_json::from_value(cluster).unwrap())
         });
         restricted(&before, &after).into_iter().map(|(_, line)| line).collect()
+    }
+
+    #[test]
+    fn a_change_of_connection_names_the_secrets_and_services_that_change() {
+        let database = |connection: Option<&str>, of_role: Option<&str>, type_: &str| {
+            json!({
+                "connection": connection,
+                "primaryService": {"type": type_},
+                "roles": [{"name": "web", "access": "owner", "connection": of_role}],
+                "pools": [{"cell": "a", "primary": {"replicas": 3}}],
+            })
+        };
+        let (direct, gateway) = (Some("Direct"), Some("Gateway"));
+        let with = |connection, of_role| database(connection, of_role, "ClusterIP");
+        for (old, new, expected) in [
+            (with(direct, None), with(direct, direct), &[][..]),
+            (
+                with(None, None),
+                with(None, direct),
+                &[
+                    "the Secrets of web lead to the primary instead of a gateway",
+                    "direct clients get TLS only after the restart; poolers get 50 → 24 connections",
+                ],
+            ),
+            (
+                with(None, None),
+                with(None, gateway),
+                &["the Secrets of web get other parameters in their URIs"],
+            ),
+            (
+                with(direct, None),
+                with(gateway, None),
+                &[
+                    "the Secrets of postgres, web lead to a gateway instead of the primary",
+                    "the Services of its primaries and standbys are removed",
+                ],
+            ),
+            (
+                database(direct, None, "LoadBalancer"),
+                with(direct, None),
+                &["primaryService: LoadBalancer → ClusterIP: its external address is removed"],
+            ),
+        ] {
+            let expected: Vec<_> = expected.iter().map(|line| format!("database \"db\": {line}")).collect();
+            assert_eq!(between("/databases/templates/0/spec", [old, new]), expected);
+        }
     }
 
     #[test]

@@ -212,8 +212,8 @@
   summary: No replica of the Multigres operator leads, or Prometheus does not reach it
   command: kubectl --namespace multigres-system get pods,leases
   risk: |-
-    Databases serve, and orchestrators replace a primary that fails. But nothing is repaired, backed up or rolled out,
-    and the other alerts about clusters cannot fire.
+    Databases serve, and orchestrators replace a primary that fails. But the Service of the primary does not follow, so
+    direct clients cannot write then. Nothing is repaired, backed up or rolled out, and the other alerts about clusters cannot fire.
   remedy: |-
     If no pod is ready, `/readyz` on port 8080 names what it waits for ([operating.md](operating.md#replicas)). If one
     is ready and holds the Lease, check how Prometheus scrapes the pods.

@@ -191,8 +191,9 @@ fn namespaced_rules() -> Vec<Value> {
         // Passwords, connection Secrets, credentials and certificates, read by name only. None is ever deleted.
         // Only the metadata of the clusters' Secrets is watched, for which Kubernetes has no separate permission.
         rule("", &["secrets"], KEEP),
-        // Rollouts: healthy pods are evicted, pods that serve nothing are deleted.
-        rule("", &["pods"], &["list", "watch", "delete"]),
+        // Rollouts: healthy pods are evicted, pods that serve nothing are deleted. A label puts a pod behind the Service
+        // of the standbys.
+        rule("", &["pods"], &["list", "watch", "patch", "delete"]),
         rule("", &["pods/eviction"], &["create"]),
         // Read the progress of pods that copy a backup.
         rule("", &["pods/log"], &["get"]),

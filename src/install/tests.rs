@@ -170,7 +170,7 @@ fn the_operator_has_minimal_permissions() {
         ["get", "list", "watch", "create", "update", "patch"],
         "no Secret is ever deleted"
     );
-    assert_eq!(verbs(&rules, "", "pods"), ["list", "watch", "delete"]);
+    assert_eq!(verbs(&rules, "", "pods"), ["list", "watch", "patch", "delete"]);
     assert_eq!(
         verbs(&rules, "", "persistentvolumeclaims"),
         ["get", "list", "watch", "create", "patch", "delete"]

@@ -208,7 +208,7 @@ fn databases(view: &ClusterView) -> BTreeMap<String, DatabaseStatus> {
             ready_instances: ready,
             serving_writes: if shards.is_empty() { Truth::False } else { serving },
             initialized: initialized(view, name, &shards),
-            shards: shards.iter().filter_map(|shard| shard.spec.address()).collect(),
+            shards: shards.iter().filter_map(|shard| shard.address()).collect(),
             backup: over_all(shards.iter().map(|shard| shard.status.as_ref()?.backup.as_ref())),
             import: shards.iter().find_map(|shard| shard.status.as_ref()?.import.clone()),
         };

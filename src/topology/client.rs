@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use super::cohort::CohortLeader;
 use super::desired::{database_key, pooler_key};
-use super::handover::{Handover, HandoverOrder, finish_promotion};
+use super::handover::{DirectClients, Handover, HandoverOrder, finish_promotion};
 use super::proto::multigres::{Cell, Id, MultiPooler, Status, StatusResponse};
 use super::records::{Record, decode};
 use super::registered::Registered;
@@ -122,6 +122,7 @@ async fn hand_over(
     shard: &MultiShardSpec,
     order: &HandoverOrder,
     hurry: BoxFuture<'_, ()>,
+    clients: &dyn DirectClients,
 ) -> Result<String, String> {
     let (poolers, _) = observe_poolers(global, shard).await;
     Handover::of(&poolers, order)?;
@@ -146,7 +147,7 @@ async fn hand_over(
         if primary.rule.cohort_members.iter().any(|id| !now.rule.cohort_members.contains(id)) {
             return Err("the cohort has lost a member during the checkpoint".to_owned());
         }
-        return handover.carry_out(shard.durability_policy).await;
+        return handover.carry_out(shard, clients).await;
     }
 }
 
@@ -305,6 +306,10 @@ impl Topology for Client {
         rewind(global, shard, pooler).await
     }
 
+    async fn end_sessions(&self, global: &Access, standby: &Id, age: Duration) -> Result<(), Error> {
+        sql::end_sessions_on_standby(&global.pooler(standby).await?, age).await
+    }
+
     async fn point_standby(&self, global: &Access, shard: &MultiShardSpec, reader: &Id) -> Result<(), Error> {
         point_standby(global, shard, reader).await
     }
@@ -315,8 +320,9 @@ impl Topology for Client {
         shard: &MultiShardSpec,
         order: &HandoverOrder,
         hurry: BoxFuture<'_, ()>,
+        clients: &dyn DirectClients,
     ) -> Result<String, String> {
-        hand_over(global, shard, order, hurry).await
+        hand_over(global, shard, order, hurry, clients).await
     }
 
     async fn finish_promotion(

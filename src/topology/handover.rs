@@ -8,10 +8,11 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures::FutureExt;
 use futures::future::join_all;
 use k8s_openapi::jiff;
-use multigres_crds::v1alpha1::DurabilityPolicy;
+use multigres_crds::v1alpha1::{DurabilityPolicy, MultiShardSpec};
 use multigres_planner::succession::{Position, Voter, confirm, lsn, successor};
 use tokio::time::{sleep, timeout};
 
@@ -37,6 +38,8 @@ const RECRUITMENT: Duration = Duration::from_secs(20);
 const PROMOTION: Duration = Duration::from_secs(40);
 /// Interval at which the standbys are asked if the primary has shut down.
 const STREAM_INTERVAL: Duration = Duration::from_millis(50);
+/// Usual time until the nodes know that a Service leads to no pod.
+const CLOSING: Duration = Duration::from_millis(300);
 /// Ends the sessions of logical replication. PostgreSQL would not shut down before they have confirmed all changes. If a
 /// consumer reads nothing, the first signal only makes its session wait to send the error.
 const END_CONSUMERS: &str = "select pg_catalog.pg_terminate_backend(active_pid, 100) \
@@ -54,6 +57,13 @@ pub struct HandoverOrder {
     pub to: String,
     /// The current time.
     pub at: jiff::Timestamp,
+}
+
+/// The clients that connect to the primary without a gateway.
+#[async_trait]
+pub trait DirectClients: Sync {
+    /// Leads their new connections to a pod, or refuses them.
+    async fn lead_to(&self, pod: Option<&str>);
 }
 
 /// A handover of a healthy cohort.
@@ -99,12 +109,15 @@ impl<'a> Handover<'a> {
     }
 
     /// Returns the pod of the new primary, once the other voters follow it or have failed to.
-    pub async fn carry_out(&self, policy: DurabilityPolicy) -> Result<String, String> {
+    pub async fn carry_out(
+        &self,
+        shard: &MultiShardSpec,
+        clients: &dyn DirectClients,
+    ) -> Result<String, String> {
+        let policy = shard.durability_policy;
         let rule = self.leader.rule.rule_number.unwrap_or_default();
         let rule = (rule.coordinator_term, rule.leader_subterm);
-        if let Err(error) = sql::execute(self.leader.pooler, END_CONSUMERS.to_owned(), BOUND).await {
-            tracing::warn!(%error, "consumers of changes may delay the handover");
-        }
+        self.dismiss(shard.is_direct().then_some(clients)).await;
         tracing::info!(from = self.order.from, to = self.order.to, "handover: recruiting the primary");
         // In a task of its own, the call continues whatever happens here.
         let demotion = tokio::spawn(recruit(self.leader.pooler.clone(), self.revocation.clone(), DEMOTION));
@@ -165,8 +178,26 @@ impl<'a> Handover<'a> {
                 tell(self.leader.pooler).await;
             }
         };
-        let (promoted, ..) = tokio::join!(promotion.clone(), join_all(others), outsiders, former);
-        promoted.map(|()| chosen.pod.clone())
+        let serves = async {
+            promotion.clone().await?;
+            clients.lead_to(Some(&chosen.pod)).await;
+            Ok(chosen.pod.clone())
+        };
+        tokio::join!(serves, join_all(others), outsiders, former).0
+    }
+
+    /// Ends the sessions for which the demotion of the primary would wait. Direct clients are kept away first, because it
+    /// restarts as a standby, on which they could not write.
+    async fn dismiss(&self, clients: Option<&dyn DirectClients>) {
+        let mut statements = vec![END_CONSUMERS];
+        if let Some(clients) = clients {
+            clients.lead_to(None).await;
+            sleep(CLOSING).await;
+            statements.push(sql::END_DIRECT_SESSIONS);
+        }
+        if let Err(error) = sql::execute(self.leader.pooler, statements.join(";\n"), BOUND).await {
+            tracing::warn!(%error, "direct clients may delay the handover");
+        }
     }
 
     fn voters(&self) -> impl Iterator<Item = &'a Pooler> {

@@ -258,6 +258,7 @@ pub fn roles(
     Roles {
         primary: leader.map(|leader| leader.record.pod().to_owned()),
         term: leader.and_then(ObservedPooler::term),
+        written: leader.and_then(ObservedPooler::position).map(|position| position.lsn),
         subterm: leader.and_then(|leader| leader.rule()?.rule_number).map_or(0, |rule| rule.leader_subterm),
         lost_primary: lost_primary(poolers),
         promised: poolers.iter().filter_map(ObservedPooler::promised).max(),

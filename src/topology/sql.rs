@@ -24,6 +24,8 @@ const SCRIPT: Duration = Duration::from_secs(30);
 const SPARE: usize = 5;
 /// Keeps a connection busy for long enough that the next query needs another one.
 const PAUSE: &str = "select pg_catalog.pg_sleep(0.2)";
+/// Ends the sessions of direct clients.
+pub const END_DIRECT_SESSIONS: &str = include_str!("end_direct_sessions.sql");
 /// Settings of the operator's sessions. They override those of a database whose superuser has none of its own yet.
 const SESSION: [(&str, &str); 7] = [
     ("search_path", SEARCH_PATH),
@@ -54,6 +56,16 @@ pub async fn shell(pooler: &Registered<MultiPooler>, script: &str, file: &str) -
     let output =
         in_session(pooler, None, format!("select pg_catalog.pg_read_file('{file}')"), SCRIPT).await?;
     Ok(output.unwrap_or_default())
+}
+
+/// Ends the sessions of direct clients that have at least an age, unless the instance is a primary.
+pub async fn end_sessions_on_standby(standby: &Registered<MultiPooler>, age: Duration) -> Result<(), Error> {
+    let query = format!(
+        "{END_DIRECT_SESSIONS} and pg_catalog.pg_is_in_recovery() \
+         and pg_catalog.age(pg_catalog.now(), backend_start) operator(pg_catalog.>=) '{} seconds'",
+        age.as_secs()
+    );
+    in_session(standby, None, query, BOUND).await.map(drop)
 }
 
 async fn in_session(

@@ -15,6 +15,8 @@ use super::source::{Located, Source, declared, option};
 
 /// Commands that print JSON, and the type that they print. It had two spellings for `validate`.
 const JSON: [(&str, &str); 3] = [("validate", "Judgment"), ("validate", "Judgement"), ("ctl status", "Tree")];
+/// The module with the keys of connection Secrets.
+const LOGIN: &str = "operator::build::secrets::login";
 
 pub fn add(tree: &Path, offer: &mut Offer) {
     let mut source = Source::default();
@@ -38,7 +40,7 @@ pub fn add(tree: &Path, offer: &mut Offer) {
     for (module, item) in
         ["main", "operator", "crds::labels", "webhooks", "certs"].iter().flat_map(|name| source.within(name))
     {
-        Expressions { source: &source, module, item, offer }.visit_item(item);
+        Expressions { source: &source, module, item, method: String::new(), offer }.visit_item(item);
     }
 }
 
@@ -151,6 +153,8 @@ struct Expressions<'a> {
     source: &'a Source,
     module: &'a str,
     item: &'a Item,
+    /// Name of the method that is visited.
+    method: String,
     offer: &'a mut Offer,
 }
 
@@ -173,11 +177,18 @@ impl Expressions<'_> {
 
     /// The Secret is named after the function that fills it.
     fn key_of_secret(&mut self, key: Option<&Expr>) {
-        if self.module == "operator::build::secrets"
-            && let (Some((function, _)), Some(key)) =
-                (declared(self.item), key.and_then(|key| self.value(key)))
-        {
-            self.offer.add(format!("secret {} {key}", function.to_string().trim_end_matches("_data")));
+        let Some(key) = key.filter(|_| self.module.starts_with("operator::build::secrets")) else { return };
+        let Some(key) = self.value(key) else { return };
+        let function = declared(self.item).map(|(function, _)| function.to_string());
+        let secrets = match (self.module, self.method.as_str()) {
+            (LOGIN, "of_superuser") => vec!["connection"],
+            (LOGIN, "of_role") => vec!["role"],
+            (LOGIN, "common") if key.to_lowercase().ends_with("direct") => vec!["direct"],
+            (LOGIN, "common") => vec!["connection", "role"],
+            _ => function.iter().map(|function| function.trim_end_matches("_data")).collect(),
+        };
+        for secret in secrets {
+            self.offer.add(format!("secret {secret} {key}"));
         }
     }
 
@@ -197,6 +208,7 @@ impl Visit<'_> for Expressions<'_> {
 
     /// A method `code` returns an exit code from each arm of a `match`.
     fn visit_impl_item_fn(&mut self, method: &syn::ImplItemFn) {
+        self.method = method.sig.ident.to_string();
         if method.sig.ident == "code"
             && let [syn::Stmt::Expr(Expr::Match(choice), _)] = &method.block.stmts[..]
         {
@@ -237,6 +249,9 @@ impl Visit<'_> for Expressions<'_> {
                 }
             }
             Expr::MethodCall(call) if call.method == "insert" => self.key_of_secret(call.args.first()),
+            Expr::Array(keys) if self.module == LOGIN => {
+                keys.elems.iter().for_each(|key| self.key_of_secret(Some(key)))
+            }
             Expr::Tuple(pair) => self.key_of_secret(pair.elems.first()),
             Expr::Lit(_) => self.literal(&self.value(expression).unwrap_or_default()),
             _ => {}

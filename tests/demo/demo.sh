@@ -164,13 +164,14 @@ install_on_node() {
 databases() {
     say "Creating a cluster from a single manifest"
     kubectl create namespace multigres >/dev/null
-    show kubectl apply -f $samples/two-cells.yaml
+    sed 's/^        pools:$/        roles: [{name: web, access: owner}]\n&/' $samples/two-cells.yaml >"$state/two-cells.yaml"
+    show kubectl apply -f "$state/two-cells.yaml"
     show kubectl -n multigres wait --for=condition=Ready mgc/two-cells --timeout 5m
     show kubectl -n multigres get multigres
-    say "Running SQL through the gateway"
+    say "Running SQL with the Secret of an application's role"
     kubectl -n multigres run client --image=localhost/multigres/pgctld:v0.1.0 -- sleep infinity >/dev/null
     kubectl -n multigres wait --for=condition=Ready pod/client --timeout 2m >/dev/null
-    connection=$(kubectl -n multigres get secret -l multigres.com/database=users_db -o name | grep connection)
+    connection=$(kubectl -n multigres get secret -l multigres.com/role=web -o name)
     sql "create table users (id int primary key, name text); insert into users values (1, 'Ada')"
     sql 'select * from users'
 }

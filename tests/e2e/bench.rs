@@ -29,9 +29,6 @@ pub const OPERATOR_NAMESPACE: &str = "multigres-system";
 pub const OPERATOR_IMAGE: &str = "localhost/multigres/multigres-operator:dev";
 /// Keeps the primary where a scenario has left it.
 pub const STAYS: &str = "primaryPreference: {afterSeconds: 86400}";
-/// A replacement for that line, which also turns direct access on.
-pub const STAYS_WITH_DIRECT_ACCESS: &str =
-    "primaryPreference: {afterSeconds: 86400}\n        directAccess: {enabled: true}";
 /// Heading of the bench's start in the report.
 const TITLE: &str = "A node and the operator";
 

@@ -171,6 +171,22 @@ impl Cluster {
         Ok(output)
     }
 
+    /// Waits until the host of the connection Secret takes a write.
+    pub async fn secret_leads_to_primary(&self, seen: &Seen) -> anyhow::Result<()> {
+        let host = &Connection::made(&self.client, &self.manifest).await?.keys["host"];
+        let url = format!("postgresql://postgres@{host}/{}?connect_timeout=5", self.manifest.database);
+        let (pod, began) = (seen.standby().context("there is no standby")?, Instant::now());
+        loop {
+            match self
+                .exec(&pod, &["sh", "-c", WITH_PASSWORD, "psql", &url, "-c", "select pg_current_xact_id()"])
+                .await
+            {
+                Err(_) if began.elapsed() < PATIENCE => sleep(INTERVAL).await,
+                written => return written.map(drop).context("the Secret does not lead to the primary"),
+            }
+        }
+    }
+
     /// Runs SQL directly in the PostgreSQL of a pod, without a gateway.
     pub async fn local_sql(&self, pod: &str, sql: &str) -> anyhow::Result<String> {
         self.exec(pod, &["sh", "-c", WITH_PASSWORD, "psql", &self.local_url(), "-c", sql]).await

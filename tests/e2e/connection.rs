@@ -1,5 +1,7 @@
 //! Connection to a database, from the operator's connection Secret.
 
+use std::collections::BTreeMap;
+
 use anyhow::Context;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, ListParams};
@@ -13,10 +15,12 @@ use crate::cluster::{INTERVAL, Manifest, PATIENCE};
 pub struct Connection {
     /// Name of the Secret.
     pub secret: String,
+    pub keys: BTreeMap<String, String>,
+    /// Host name of the gateway, and its Service.
     pub host: String,
     pub service: String,
     pub password: Option<String>,
-    /// URI for reads from standbys.
+    /// URI for reads from standbys through the gateway.
     pub reads: Option<String>,
     /// URI of the instances themselves.
     pub direct: Option<String>,
@@ -47,11 +51,32 @@ impl Connection {
             }
         };
         let secret = timeout(PATIENCE, find).await.context("the connection Secret is missing")??;
-        let host = value(&secret, "host").context("the connection Secret names no host")?;
-        let service = host.split('.').next().unwrap_or_default().to_owned();
-        let [password, reads, direct] = ["password", "uri_ro", "uri_direct"].map(|key| value(&secret, key));
-        Ok(Self { service, password, reads, direct, host, secret: secret.name_any() })
+        let names = secret.data.iter().flatten().map(|(key, _)| key);
+        let keys: BTreeMap<_, _> =
+            names.filter_map(|key| Some((key.clone(), value(&secret, key)?))).collect();
+        let suffix = if keys.contains_key("host_gateway") { "_gateway" } else { "" };
+        let [host, reads] = ["host", "uri_ro"].map(|key| value(&secret, &format!("{key}{suffix}")));
+        let host = host.context("the connection Secret names no host")?;
+        let [password, direct] = ["password", "uri_direct"].map(|key| value(&secret, key));
+        Ok(Self {
+            service: service_of(&host),
+            password,
+            reads,
+            direct,
+            host,
+            keys,
+            secret: secret.name_any(),
+        })
     }
+
+    /// The Service to which `host` leads, which is that of the primary in a new cluster.
+    pub fn own_service(&self) -> String {
+        service_of(&self.keys["host"])
+    }
+}
+
+fn service_of(host: &str) -> String {
+    host.split('.').next().unwrap_or_default().to_owned()
 }
 
 fn value(secret: &Secret, key: &str) -> Option<String> {

@@ -39,7 +39,7 @@ impl Episode {
 
     /// Waits until everything has recovered, then checks that no write was lost.
     pub async fn end(self, cluster: &Cluster) -> anyhow::Result<()> {
-        cluster.settled().await?;
+        cluster.secret_leads_to_primary(&cluster.settled().await?).await?;
         self.so_far(cluster).await
     }
 

@@ -74,6 +74,7 @@ const SHAPES: &[Shape] = &[
             json!({
                 "/globalTopoServer/managed": true, "/globalTopoServer/managedSpec": etcd(),
                 "/databases/managed": true, "/databases/images": images(), "/databases/postgresql": sizing(),
+                "/databases/connection": "Direct",
             })
         },
     ),
@@ -89,6 +90,7 @@ const SHAPES: &[Shape] = &[
                 "/databases/images/pgctld": defaults::POSTGRES_IMAGE,
                 "/databases/images/postgresExporter": defaults::NEW_POSTGRES_EXPORTER_IMAGE,
                 "/databases/postgresql": sizing(),
+                "/databases/connection": "Direct",
             })
         },
     ),
@@ -148,13 +150,13 @@ async fn the_samples_of_the_proposal_get_only_expected_defaults() {
         "/cells/multiGatewayImage": defaults::MULTIGRES_IMAGE, "/databases/images": images(),
         "/databases/postgresql": sizing(), "/networkPolicy": {"enabled": true}, "/backup": backups(),
         "/workloadRevision": revision::NEWEST, "/databases/defaultDatabase": "production_db",
-        "/databases/backupVolumeSize": "1334Gi",
+        "/databases/backupVolumeSize": "1334Gi", "/databases/connection": "Direct",
     });
     let proposal = json!({
         "/databases/images": images(), "/databases/postgresql": sizing(),
         "/networkPolicy": {"enabled": true}, "/backup": backups(),
         "/workloadRevision": revision::NEWEST, "/databases/defaultDatabase": "users_db",
-        "/databases/backupVolumeSize": "267Gi",
+        "/databases/backupVolumeSize": "267Gi", "/databases/connection": "Direct",
     });
     for (sample, expected) in [(PROPOSAL, proposal), (TABLE_GROUPS, sharded)] {
         let mut cluster: Value = serde_saphyr::from_str(&own(sample, &namespace.name)).unwrap();

@@ -9,6 +9,7 @@ mod bad_input;
 mod certificates;
 mod chart;
 mod cli;
+mod connections;
 mod contention;
 mod convergence;
 mod ctl;

@@ -110,7 +110,12 @@ async fn connection_secrets_keep_the_password_in_use() {
     namespace.must(&["patch", "secret", PASSWORD, "-p", &change(&before)]).await;
     is_reconciled(&namespace).await;
     reports_no_problem(&namespace).await;
-    assert_eq!(data(&namespace, CONNECTION).await, published);
+    let (mut now, published) = (data(&namespace, CONNECTION).await.unwrap(), published.unwrap());
+    // These list the new instances too.
+    for key in ["uri_direct", "jdbcUriDirect"] {
+        assert_ne!(std::mem::replace(&mut now[key], published[key].clone()), published[key]);
+    }
+    assert_eq!(now, published);
 }
 
 /// A failed first attempt must not look like existing data without a password.

@@ -307,9 +307,9 @@ fn secrets_of(shard: &MultiShard) -> Vec<Manifest> {
         manifests.push(secrets::monitor(shard, PASSWORD));
     }
     if let Some(record) = &shard.spec.database_record {
-        manifests.push(secrets::connection(shard, record, Some(PASSWORD)));
+        manifests.push(secrets::connection(shard, record, Some(PASSWORD), None));
         let of_role =
-            |role: &DatabaseRole| secrets::role_connection(shard, record, &role.name, Some(PASSWORD));
+            |role: &DatabaseRole| secrets::role_connection(shard, record, &role.name, Some(PASSWORD), None);
         manifests.extend(record.roles.iter().map(of_role));
     }
     manifests

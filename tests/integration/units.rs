@@ -54,10 +54,13 @@ async fn shards_come_and_go_without_a_restart_of_other_databases() {
             (&shard["host"], &shard["secret"]),
             (&in_status[index]["host"], &in_status[index]["secret"])
         );
-        let host = "go-template={{.data.host | base64decode}}";
-        let host = namespace.must(&["get", "secret", shard["secret"].as_str().unwrap(), "-o", host]).await;
+        let hosts = "go-template={{.data.host | base64decode}} {{.data.host_gateway | base64decode}}";
+        let hosts = namespace.must(&["get", "secret", shard["secret"].as_str().unwrap(), "-o", hosts]).await;
+        let (host, gateway) = hosts.split_once(' ').unwrap();
         assert_eq!(shard["host"], host);
-        services.push(host.split('.').next().unwrap().to_owned());
+        let primary = namespace.get("service", host.split('.').next().unwrap()).await.unwrap();
+        assert_eq!(primary["spec"]["selector"]["multigres.com/shard"], shard["keyRange"]);
+        services.push(gateway.split('.').next().unwrap().to_owned());
     }
     let mut gateways = BTreeSet::new();
     for service in services {

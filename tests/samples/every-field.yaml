@@ -105,6 +105,7 @@ spec:
               resources: *resources
   databases:
     defaultDatabase: short
+    connection: Gateway
     backupVolumeSize: 3Ti
     images:
       postgres: example.com/shared/postgres:17.5
@@ -119,10 +120,14 @@ spec:
       - name: short
         spec:
           replaceLostInstances: true
-          directAccess: {enabled: true}
+          connection: Direct
+          primaryService:
+            type: LoadBalancer
+            annotations: {example.com/primary: internal}
+            loadBalancerSourceRanges: [10.9.0.0/16]
           primaryPreference: {cells: [zone-a], pools: [zone-a-primary], afterSeconds: 600}
           roles:
-            - {name: app, access: owner}
+            - {name: app, access: owner, connection: Gateway}
             - {name: reports, access: readOnly, connectionLimit: 5, passwordSecretRef: {name: reports, key: password}}
           restoreFrom:
             cluster: former
@@ -174,6 +179,7 @@ spec:
                 serviceAccountName: replica
       - name: full
         spec:
+          directAccess: {enabled: true}
           gateway:
             replicas: 1
             resources: *resources

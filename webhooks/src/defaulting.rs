@@ -14,6 +14,7 @@ mod tests;
 use json_patch::Patch;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{default_values, image_name, is_managed};
+use multigres_crds::revision::Feature;
 use multigres_crds::{defaults, labels, revision};
 use serde_json::Value;
 
@@ -37,14 +38,7 @@ pub struct Defaults {
 /// the previous value is kept.
 pub fn cluster(spec: Json<'_>, old: Json<'_>) -> Defaults {
     let mut additions = Additions::new("spec", spec);
-    // A new cluster gets the newest pod templates. An existing one keeps its revision, so that pods restart only
-    // when a user requests a newer one.
-    let revision = if old.is_null() {
-        Some(i64::from(revision::NEWEST))
-    } else {
-        old.field(REVISION).and_then(|revision| revision.read::<i64>().ok())
-    };
-    if let Some(revision) = revision {
+    if let Some(revision) = revision_of(spec, old) {
         additions.set(&[REVISION], revision);
     }
     // Only new clusters get NetworkPolicies by default. An existing one may have clients that would be locked out.
@@ -64,6 +58,13 @@ pub fn cluster(spec: Json<'_>, old: Json<'_>) -> Defaults {
         }
     }
     additions.finish()
+}
+
+/// The revision of a cluster after defaulting. A new one gets the newest pod templates. An existing one keeps its
+/// revision, so that pods restart only when a user requests a newer one.
+fn revision_of(spec: Json<'_>, old: Json<'_>) -> Option<i32> {
+    let written = |spec: Json<'_>| spec.field(REVISION).map(|revision| revision.read::<i32>().ok());
+    written(spec).or_else(|| written(old)).unwrap_or(old.is_null().then_some(revision::NEWEST))
 }
 
 fn topology(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
@@ -130,6 +131,12 @@ fn databases(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
     let sizing = ["databases", "postgresql", "sizing"];
     if let Some(sized) = if is_map(old, "databases") { before(old, &sizing) } else { Some("Auto") } {
         additions.set(&sizing, sized);
+    }
+    // Likewise, only new databases get `connection`, because the Secrets of existing ones would change.
+    let connection = ["databases", "connection"];
+    let is_direct = !is_map(old, "databases") && Feature::DirectByDefault.is_in(revision_of(spec, old));
+    if let Some(way) = before(old, &connection).or(is_direct.then_some("Direct")) {
+        additions.set(&connection, way);
     }
     // Only a new cluster gets a size, because not every existing volume can grow.
     let size = if old.is_null() {

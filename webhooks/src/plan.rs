@@ -8,12 +8,13 @@ use sha2::{Digest, Sha256};
 
 /// Fields whose stored default depends on the release that has created the cluster, or on its spec at that time. A
 /// manifest does not show their old value, so only the new one counts.
-const STORED: [&str; 16] = [
+const STORED: [&str; 17] = [
     "/admin/spec/image",
     "/backup/retention/full",
     "/backup/schedules",
     "/cells/multiGatewayImage",
     "/databases/backupVolumeSize",
+    "/databases/connection",
     "/databases/defaultDatabase",
     "/databases/images/multiPooler",
     "/databases/images/multipooler",

@@ -14,6 +14,7 @@ pub mod child_protection;
 mod collations;
 mod conflicts;
 mod connection_limits;
+mod connections;
 mod corrections;
 mod default_database;
 pub(crate) mod deletion_protection;
@@ -217,6 +218,7 @@ pub const WARNINGS: &[Rule] = &[
     own_images::W26,
     initdb::W42,
     multigres_version::W37,
+    connections::W43,
     priorities::W28,
     schedules::B04,
     restores::W21,
@@ -230,6 +232,7 @@ pub const WARNINGS: &[Rule] = &[
     schedules::B09,
     schedule_slips::B10,
     ignored_settings::W04,
+    connections::W44,
     renames::W12,
     workload_revision::W18,
     standalone::W17,
@@ -239,6 +242,7 @@ pub const WARNINGS: &[Rule] = &[
     availability::W06,
     open_gateways::W10,
     ambiguous_ranges::W32,
+    connections::W45,
     internal_tls::W30,
     observability::W29,
     backup_sizes::W11,
@@ -256,7 +260,8 @@ pub const WARNINGS: &[Rule] = &[
 ];
 
 /// The warnings about danger to data, which each update repeats. W05 has the same cause as W23, and only updates get it.
-pub(crate) const DANGERS: [&str; 6] = [
+pub(crate) const DANGERS: [&str; 7] = [
+    connections::W43.id,
     shared_gateways::W23.id,
     shared_gateways::W05.id,
     parameters::W31.id,

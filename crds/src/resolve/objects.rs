@@ -4,6 +4,7 @@
 
 use super::backups::backup_location;
 use super::children::section_is_managed;
+use super::connections::{direct_tls, is_direct};
 use super::gateway::gateways_have_budget;
 use super::pools::{TableGroupSource, key_ranges, table_groups};
 use super::topology::{cell_etcds, internal_tls};
@@ -217,6 +218,7 @@ fn each_of_database(
         f(ObjectOrigin::Database { database }, "Secret", &names::password(cluster, &template.name));
     }
     let mut has_map = false;
+    let is_direct = is_direct(spec, &template.spec);
     let has_policies = spec.has_network_policies();
     let has_backup_volume = backup_location(spec, &template.spec).filesystem.is_some();
     let revision = spec.workload_revision;
@@ -245,6 +247,13 @@ fn each_of_database(
         }
         if has_certificates {
             of_shard("Secret", base.pgbackrest());
+        }
+        if is_direct {
+            of_shard("Service", base.primary());
+            of_shard("Service", base.standbys());
+            if direct_tls(spec, source).is_none() {
+                of_shard("Secret", base.server_tls());
+            }
         }
         if has_monitor {
             of_shard("Secret", base.monitor());

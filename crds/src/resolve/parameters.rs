@@ -1,9 +1,11 @@
 //! Resolves the parameters of PostgreSQL.
 
+use super::connections::{connection, is_direct};
 use super::default_values;
 use super::pools::{PoolFields, TableGroupSource};
 use crate::parameter::{canonical, find, integer};
 use crate::quantity::Quantity;
+use crate::revision::Feature;
 use crate::v1alpha1::{
     DatabaseTemplateSpec, MultigresClusterSpec, PostgresqlSettings, ResourceRequirements, Sizing, StringMap,
     VolumeClaimTemplate,
@@ -28,6 +30,8 @@ pub struct Limit {
 
 /// Maximum number of connections of an instance.
 pub const MAX_CONNECTIONS: Limit = Limit { name: "max_connections", default: 60, sized: 100 };
+/// Its value with `Sizing::Auto` in a database that has direct clients, or may get some.
+const WITH_DIRECT_CLIENTS: i32 = 200;
 /// Number of connections to an instance that its pooler leaves for others.
 pub const OTHER_CONNECTIONS: i32 = 10;
 /// Maximum number of standbys that follow an instance.
@@ -49,11 +53,21 @@ impl Limit {
         find(parameters, self.name).and_then(|(_, value)| integer(value)).unwrap_or(self.default)
     }
 
+    /// The value of `Sizing::Auto`. From revision 7 on, it is the same for both values of `connection`, so that a
+    /// change of that field does not lower it.
+    fn automatic(self, spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> i32 {
+        let has_chosen = connection(spec, database).is_some();
+        let is_raised = self.name == MAX_CONNECTIONS.name
+            && ((has_chosen && Feature::DirectByDefault.is_in(spec.workload_revision))
+                || is_direct(spec, database));
+        if is_raised { WITH_DIRECT_CLIENTS } else { self.sized }
+    }
+
     /// The value in a database.
     pub fn of(self, spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> i32 {
         written_parameter(spec, database, self.name).and_then(integer).unwrap_or(
             match sizing(spec, database) {
-                Sizing::Auto => self.sized,
+                Sizing::Auto => self.automatic(spec, database),
                 Sizing::None => self.default,
             },
         )
@@ -67,7 +81,7 @@ pub fn parameters(
     group: &TableGroupSource<'_>,
 ) -> StringMap {
     let mut parameters = match sizing(spec, database) {
-        Sizing::Auto => sized(group),
+        Sizing::Auto => sized(spec, database, group),
         Sizing::None => StringMap::new(),
     };
     for written in settings(spec, database).into_iter().rev().flatten() {
@@ -115,7 +129,11 @@ pub fn sizing(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> S
 /// Derives parameters from the smallest resources and the smallest volume of a shard, because any instance may
 /// become the primary. The shared buffers take a quarter of the memory, and all connections together may sort in
 /// another quarter.
-fn sized(group: &TableGroupSource<'_>) -> StringMap {
+fn sized(
+    spec: &MultigresClusterSpec,
+    database: &DatabaseTemplateSpec,
+    group: &TableGroupSource<'_>,
+) -> StringMap {
     let smallest = |amount: fn(&PoolFields<'_>) -> i128| {
         group.pools.iter().map(|pool| amount(&pool.fields)).min().unwrap_or_default()
     };
@@ -125,7 +143,7 @@ fn sized(group: &TableGroupSource<'_>) -> StringMap {
     let sized = [
         ("shared_buffers", megabytes(memory / 4)),
         ("effective_cache_size", megabytes(memory * 3 / 4)),
-        ("work_mem", megabytes(memory / 400)),
+        ("work_mem", megabytes(memory / 4 / i128::from(MAX_CONNECTIONS.automatic(spec, database)))),
         ("maintenance_work_mem", megabytes((memory / 16).min(2048))),
         // With -1, PostgreSQL derives the size from the shared buffers.
         ("wal_buffers", "-1".to_owned()),
@@ -134,7 +152,7 @@ fn sized(group: &TableGroupSource<'_>) -> StringMap {
         ("max_parallel_maintenance_workers", (workers / 2).to_string()),
         ("max_replication_slots", MAX_WAL_SENDERS.sized.to_string()),
     ];
-    let limits = LIMITS.map(|limit| (limit.name, limit.sized.to_string()));
+    let limits = LIMITS.map(|limit| (limit.name, limit.automatic(spec, database).to_string()));
     let volumes = group.pools.iter().filter_map(|pool| pool.fields.data_volume_claim_template);
     let all = sized.into_iter().chain(limits).chain(log_sizes(volumes));
     all.map(|(name, value)| (name.to_owned(), value)).collect()

@@ -4,6 +4,7 @@ use std::{mem, slice};
 
 use super::backups::backup;
 use super::children::ChildResolver;
+use super::connections::{clients_cell, connection, direct_tls, is_direct};
 use super::default_values;
 use super::gateway::{gateway, reads_port};
 use super::images::{image, pgctld_image, pooler_image, postgres_image};
@@ -49,8 +50,8 @@ impl ChildResolver<'_> {
         let labels = Labels::of_shard(&name);
         let metadata = self.metadata(name.name(), &labels);
         let unit = is_unit(self.spec, &name);
-        let is_direct = spec.direct_access.is_some_and(|access| access.enabled == Some(true));
-        let tls = || gateway(self.spec, self.clients_cell(slice::from_ref(group)).1, None).tls;
+        let is_direct = is_direct(self.spec, spec);
+        let has_access = is_direct || spec.direct_access.is_some_and(|access| access.enabled == Some(true));
         let mut spec = MultiShardSpec {
             cluster: self.name.clone(),
             database: database.name.clone(),
@@ -75,7 +76,9 @@ impl ChildResolver<'_> {
             force_rollout_at: self.spec.force_rollout_at.clone(),
             primary_preference: spec.primary_preference.clone(),
             switchover: None,
-            direct_access: is_direct.then(|| ShardAccess { tls: tls() }),
+            direct_access: has_access.then(|| ShardAccess { tls: direct_tls(self.spec, group).cloned() }),
+            connection: connection(self.spec, spec),
+            primary_service: is_direct.then(|| spec.primary_service.clone().unwrap_or_default()),
             shard: range,
         };
         spec.switchover =
@@ -143,14 +146,6 @@ impl ChildResolver<'_> {
         }
     }
 
-    /// The cell to which clients connect, and its template. It has the `primary` pool, so that writes stay in one cell.
-    fn clients_cell<'g>(&self, groups: &[TableGroupSource<'g>]) -> (&'g str, Option<&CellTemplate>) {
-        let pools = || groups.iter().flat_map(|group| &group.pools);
-        let preferred = pools().find(|pool| matches!(pool.origin, super::Origin::Primary { .. }));
-        let cell = preferred.or_else(|| pools().next()).map_or("", |pool| pool.cell);
-        (cell, self.spec.cells.templates.iter().find(|template| template.name == cell))
-    }
-
     /// The record that a shard writes for the table groups of its topology root.
     fn database_record(
         &self,
@@ -159,7 +154,7 @@ impl ChildResolver<'_> {
         groups: &[TableGroupSource<'_>],
     ) -> DatabaseRecord {
         let pools = || groups.iter().flat_map(|group| &group.pools);
-        let (cell, template) = self.clients_cell(groups);
+        let (cell, template) = clients_cell(self.spec, groups);
         let Gateway { service, tls, .. } = gateway(self.spec, template, shard.unit.then_some(&database.spec));
         let name =
             if shard.unit { shard.names().multigateway(cell) } else { names::multigateway(&self.name, cell) };
@@ -188,7 +183,7 @@ fn appoint_lead(shards: &mut [MultiShard]) {
     if specs().all(|spec| spec.names().is_default()) {
         return;
     }
-    let mut map: Vec<ShardAddress> = specs().filter_map(MultiShardSpec::address).collect();
+    let mut map: Vec<ShardAddress> = shards.iter().filter_map(MultiShard::address).collect();
     map.sort_by(|one, other| one.table_group.cmp(&other.table_group));
     for MultiShard { spec, .. } in shards {
         let Some(record) = &mut spec.database_record else { continue };

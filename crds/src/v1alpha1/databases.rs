@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::backup::{Backup, RestoreFrom};
 use super::common::*;
+use super::connection::{Connection, PrimaryService};
 use super::import::ImportFrom;
 use super::pods::*;
 use super::postgresql::{Extension, Initdb, PostgresqlSettings};
@@ -29,6 +30,13 @@ pub struct DatabasesSection {
     // The schema does not allow null, which would keep the mutating webhook from setting the field.
     #[schemars(with = "String", length(min = 1, max = 63))]
     pub default_database: Option<String>,
+    /// `Direct`: connection Secrets lead to PostgreSQL itself. `Gateway`: they lead to a gateway, which pools sessions,
+    /// but can give wrong results; see docs/clients.md. A new cluster gets `Direct` from `workloadRevision` 7 on. When
+    /// absent: `Gateway`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    // The schema does not allow null, for the same reason.
+    #[schemars(with = "Connection")]
+    pub connection: Option<Connection>,
     /// Images of every database, unless it has its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub images: Option<DatabaseImages>,
@@ -146,7 +154,14 @@ pub struct DatabaseTemplateSpec {
     /// `defaultDatabase`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gateway: Option<Box<UnitGateway>>,
-    /// Connections to PostgreSQL itself, for dumps, replication and bulk loads.
+    /// The server to which the connection Secrets and the shard map of this database lead. Default: `Gateway` if
+    /// `directAccess.enabled` is false, and otherwise `databases.connection`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connection: Option<Connection>,
+    /// The Service that leads to the primary of each shard. It exists if the database or a role has `connection: Direct`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary_service: Option<Box<PrimaryService>>,
+    /// Connections to PostgreSQL itself for a database with `connection: Gateway`: for dumps, replication and bulk loads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub direct_access: Option<DirectAccess>,
     /// The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the
@@ -191,6 +206,9 @@ pub struct DatabaseRole {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 10000))]
     pub connection_limit: Option<i32>,
+    /// The server to which the connection Secret of this role leads. Default: that of the database.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connection: Option<Connection>,
 }
 
 /// Rights of a role in its database.

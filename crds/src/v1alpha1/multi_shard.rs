@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::backup::{Backup, RestoreClaim, RestoreFrom, RestoreRepository, S3Backup};
 use super::common::*;
+use super::connection::{Connection, PrimaryService};
 use super::databases::{DatabaseRole, PoolType};
 use super::gateway::GatewayTls;
 use super::import::{ImportFrom, ImportStatus};
@@ -18,8 +19,8 @@ use super::primaries::{PrimaryPreference, Switchover, SwitchoverStatus};
 use super::status::{BackupStatus, CopyProgress, ReadSecret, RolloutStatus, Truth};
 use super::unit::{ShardAddress, Unit};
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
-use crate::names;
 use crate::revision::Feature;
+use crate::{defaults, names};
 
 /// The durability policy may be corrected only as long as the status says that there is no data.
 const POLICY_STAYS: &str = "!has(self.spec.durabilityPolicy) || !has(oldSelf.spec.durabilityPolicy) \
@@ -140,12 +141,33 @@ pub struct MultiShardSpec {
     /// If present, clients may connect to PostgreSQL itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub direct_access: Option<ShardAccess>,
+    /// The server to which the connection Secrets lead, unless a role names another. Default: `Gateway`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connection: Option<Connection>,
+    /// The Service that leads to the primary. It also exists if the shard or a role has `connection: Direct`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary_service: Option<Box<PrimaryService>>,
 }
 
 impl MultiShard {
     /// True if the status says that the shard has data.
     pub fn is_initialized(&self) -> bool {
         self.status.as_ref().is_some_and(|status| status.initialized == Truth::True)
+    }
+
+    /// The address in the superuser's connection Secret, if the shard has one.
+    pub fn address(&self) -> Option<ShardAddress> {
+        let gateway = self.spec.address()?;
+        if self.spec.connection != Some(Connection::Direct) {
+            return Some(gateway);
+        }
+        let host = self.host(&self.spec.names().primary());
+        Some(ShardAddress { host, port: defaults::POSTGRES_PORT, ..gateway })
+    }
+
+    /// DNS name of one of the shard's Services.
+    pub fn host(&self, service: &str) -> String {
+        format!("{service}.{}.svc", self.metadata.namespace.as_deref().unwrap_or_default())
     }
 }
 
@@ -189,7 +211,32 @@ impl MultiShardSpec {
         Some((self.pools.iter().find(|pool| self.names().pool(&pool.name) == set)?, ordinal.parse().ok()?))
     }
 
-    /// The Secret with the certificate that PostgreSQL presents to clients.
+    /// The roles for applications.
+    pub fn roles(&self) -> &[DatabaseRole] {
+        self.database_record.as_ref().map_or(&[], |record| &record.roles)
+    }
+
+    /// The `connection` that a role has or inherits. None for a stored cluster that has not chosen one.
+    pub fn connection_of(&self, role: &str) -> Option<Connection> {
+        self.roles().iter().find(|own| own.name == role).and_then(|own| own.connection).or(self.connection)
+    }
+
+    /// True if the shard serves applications without a gateway: it has Services, TLS and connections for them.
+    pub fn is_direct(&self) -> bool {
+        self.primary_service.is_some() || Connection::Direct.is_used(self.connection, self.roles())
+    }
+
+    /// True if clients may connect to the instances.
+    pub fn has_direct_access(&self) -> bool {
+        self.direct_access.is_some() || self.is_direct()
+    }
+
+    /// True if the operator issues the certificate that PostgreSQL presents to clients.
+    pub fn has_issued_certificate(&self) -> bool {
+        self.is_direct() && self.certificate().is_none()
+    }
+
+    /// The user's Secret with the certificate that PostgreSQL presents to clients.
     pub fn certificate(&self) -> Option<&LocalObjectReference> {
         Some(&self.direct_access.as_ref()?.tls.as_ref()?.secret_ref)
     }
@@ -352,7 +399,7 @@ impl MultiShardSpec {
         self.in_multigres().is_default()
     }
 
-    /// The address for clients, if the shard has one.
+    /// The address of the shard's gateway, if it has one. [`MultiShard::address`] is the one for clients.
     pub fn address(&self) -> Option<ShardAddress> {
         let record = self.database_record.as_ref().filter(|_| self.can_serve())?;
         Some(ShardAddress {

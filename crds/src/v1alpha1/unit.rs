@@ -76,10 +76,10 @@ pub struct ShardAddress {
     /// Key range of the shard; see docs/sharding.md.
     #[schemars(length(min = 1, max = 16))]
     pub key_range: String,
-    /// DNS name of the shard's gateway.
+    /// DNS name of the shard's primary or of its gateway, according to `connection`.
     #[schemars(length(min = 1, max = 253))]
     pub host: String,
-    /// Port of the shard's gateway.
+    /// Port of that host.
     #[schemars(range(min = 1, max = 65535))]
     pub port: i32,
     /// The connection Secret of the superuser.

@@ -10,6 +10,7 @@ mod recover;
 mod removal;
 mod repair;
 mod rollout;
+mod routes;
 mod world;
 
 use std::cell::Cell;

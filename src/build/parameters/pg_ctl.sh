@@ -49,6 +49,18 @@ if [ "$1" = start ]; then
         [ "$(postgres -C "${limit%=*}" -D "$PGDATA")" -ge "${limit#*=}" ] || set -- "$@" -o "-c $limit"
     done
 
+    # These are not among the parameters, because older pods read those too, and would not start without the files.
+    for tls in /etc/multigres/tls /etc/multigres/issued-tls; do
+        [ ! -f "$tls/tls.key" ] || set -- "$@" -o "-c ssl=on -c ssl_cert_file=$tls/tls.crt -c ssl_key_file=$tls/tls.key"
+    done
+    # With a user's certificate, other pods must use TLS, as at a gateway. Standbys do whenever it is offered. The exporter
+    # connects from the same pod, without it.
+    if [ -f /etc/multigres/tls/tls.key ]; then
+        sed 's/^host /hostssl /' "$directory/pg_hba_template.conf" >/data/pg_hba_tls.conf
+        printf 'host all all %s scram-sha-256\n' 127.0.0.1/32 ::1/128 >>/data/pg_hba_tls.conf
+        set -- "$@" -o "-c hba_file=/data/pg_hba_tls.conf"
+    fi
+
     if [ -n "${POSTGRESQL_LOG:-}" ]; then
         # The last option counts. pgctld names a file in the data, which would be part of each backup.
         set -- "$@" -l "$POSTGRESQL_LOG"

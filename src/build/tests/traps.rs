@@ -428,7 +428,7 @@ fn claims_and_passwords_are_retained_by_default() {
         let record = shard.spec.database_record.clone().unwrap();
         let claim = manifests.iter().find(|m| m.resource.kind == "PersistentVolumeClaim").unwrap().ownership;
         let password = secrets::password(&shard, "x").ownership;
-        (claim, password, secrets::connection(&shard, &record, None).ownership)
+        (claim, password, secrets::connection(&shard, &record, None, None).ownership)
     };
     assert_eq!(ownership(&cluster), (Ownership::Retained, Ownership::Retained, Ownership::Dependent));
     cluster.spec.persistent_volume_claim_retention_policy =

@@ -106,6 +106,10 @@ pub fn manifest(
         // Without units, no other table group has ever had data.
         spec.table_groups.retain(|group| has_units || group.name == defaults::TABLE_GROUP);
         (spec.restore_from, spec.import_from) = (None, None);
+        // Clients of the old database must not reach the new one.
+        if let Some(service) = &mut spec.primary_service {
+            service.annotations.retain(|key, _| !resolve::claims_an_address(key));
+        }
         fill(spec);
     }
     // If both clusters use the same etcd, each needs its own path. A managed one, also that of a cell, is not shared.

@@ -44,12 +44,12 @@ pub fn may_exist(object: &impl StoredObject, cx: &Context, name: &str) -> bool {
     !cx.objects.is_complete("Secret") || cx.objects.get(&key).is_some()
 }
 
-/// Digest of the shard's generation, its direct addresses, and the versions of these Secrets. None if one of them is not
+/// Digest of the shard's generation, its direct addresses and their authority, and the versions of these Secrets. None if one of them is not
 /// cached, so that it must be read.
 pub fn secrets_digest(shard: &MultiShard, cx: &Context, names: &[String]) -> Option<u64> {
     let namespace = shard.namespace_str();
     let mut hasher = DefaultHasher::new();
-    (shard.metadata.generation, direct::hosts(shard)).hash(&mut hasher);
+    (shard.metadata.generation, direct::hosts(shard), cx.shards.authority(shard)).hash(&mut hasher);
     for name in names {
         cx.objects.get(&ObjectKey::new("Secret", namespace, name))?.content.hash(&mut hasher);
     }

@@ -12,7 +12,8 @@ use kube::ResourceExt;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{self, ChildType, Children};
 use multigres_crds::v1alpha1::{
-    ChangePolicy, ChangesStatus, MultiShardSpec, MultigresCluster, ShardPool, VolumeClaimTemplate,
+    ChangePolicy, ChangesStatus, Connection, DatabaseRole, MultiShardSpec, MultigresCluster, ShardPool,
+    VolumeClaimTemplate,
 };
 use multigres_crds::{children_by, labels};
 use multigres_webhooks::knowledge::impact::{Severity, readable};
@@ -130,8 +131,9 @@ fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
     if let Some((volume, wanted)) = shard.backup.filesystem.as_mut().zip(wanted.backup.filesystem.as_ref()) {
         grow(&mut volume.volume_claim_template, &wanted.volume_claim_template);
     }
-    if let Some((record, wanted)) = shard.database_record.as_mut().zip(wanted.database_record.as_ref()) {
-        record.roles.clone_from(&wanted.roles);
+    let roles = roles_meanwhile(shard, wanted);
+    if let Some(record) = shard.database_record.as_mut().filter(|_| wanted.database_record.is_some()) {
+        record.roles = roles;
     }
     shard.backup.schedules.clone_from(&wanted.backup.schedules);
     shard.backup.retention.clone_from(&wanted.backup.retention);
@@ -139,6 +141,18 @@ fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
     shard.switchover.clone_from(&wanted.switchover);
     shard.force_rollout_at.clone_from(&wanted.force_rollout_at);
     shard.replace_lost_instances = wanted.replace_lost_instances;
+}
+
+/// The wanted roles of a shard, each with its present `connection`. A new one waits if the instances must restart for it.
+fn roles_meanwhile(shard: &MultiShardSpec, wanted: &MultiShardSpec) -> Vec<DatabaseRole> {
+    let meanwhile = |role: &DatabaseRole| {
+        let present = shard.roles().iter().find(|present| present.name == role.name);
+        let connection =
+            present.map_or_else(|| wanted.connection_of(&role.name), |present| present.connection);
+        (shard.is_direct() || connection != Some(Connection::Direct))
+            .then(|| DatabaseRole { connection, ..role.clone() })
+    };
+    wanted.roles().iter().filter_map(meanwhile).collect()
 }
 
 fn grow(volume: &mut VolumeClaimTemplate, wanted: &VolumeClaimTemplate) {
@@ -185,6 +199,20 @@ mod tests {
         assert!(found.iter().all(|(severity, _)| *severity == Severity::Harmless), "{found:?}");
         for part in ["→ 4 instances", "→ 1Ti online"] {
             assert!(found.iter().any(|(_, text)| text.contains(part)), "{part}: {found:?}");
+        }
+    }
+
+    #[test]
+    fn no_change_of_a_roles_connection_restarts_or_moves_anything_early() {
+        let with = |connection: Option<&str>| {
+            let roles = connection.map(|way| json!({"name": "app", "access": "owner", "connection": way}));
+            let mut cluster = sample();
+            cluster["spec"]["databases"]["templates"][0]["spec"]["roles"] = roles.into_iter().collect();
+            from_value(cluster).unwrap()
+        };
+        let all = [None, Some("Direct"), Some("Gateway")];
+        for (old, new) in all.into_iter().flat_map(|old| all.map(|new| (old, new))) {
+            assert_eq!(at_once(&with(old), &with(new)), [], "{old:?} → {new:?}");
         }
     }
 

@@ -1,5 +1,6 @@
 //! Carries out the decision about a shard. No other code evicts or deletes an instance, or changes a cohort.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
@@ -17,7 +18,7 @@ use super::observe::Seen;
 use super::restore::{RestoreReport, while_paused};
 use super::superuser::{self, Review};
 use super::task::{Running, Task};
-use super::{extensions, failover, import, objects, returns, status};
+use super::{extensions, failover, import, objects, returns, routes, status};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
@@ -48,12 +49,13 @@ pub struct Done {
 /// Applies the objects of a shard, takes the decided action, and sees to its roles and backups.
 pub async fn act(
     shard: &MultiShard,
-    cx: &Context,
+    cx: &Arc<Context>,
     pass: &mut Pass<'_>,
     seen: &mut Seen,
     decision: &Decision,
 ) -> Done {
-    // This comes first, because the action may end the primary.
+    // These come first, because clients wait, and because the action may end the primary.
+    routes::hurry(shard, cx, &seen.state.roles, seen.asked).await;
     failover::record_primary(cx, shard, &seen.state.roles).await;
     // A repair is taken while the snapshot is fresh. A step of a rollout needs the objects of its spec.
     let mut has_acted = false;
@@ -65,6 +67,7 @@ pub async fn act(
     } else {
         objects::apply(shard, cx, pass, seen, decision).await
     };
+    pass.result.troubles.extend(routes::follow(shard, cx, seen, import.as_ref()).await);
     if let Some(action) = decision.action.as_ref().filter(|action| action.is_planned()) {
         has_acted = attempt(shard, cx, pass, seen, action).await;
     }
@@ -100,7 +103,7 @@ pub async fn act(
 /// rollout failed. A repair is only tried again.
 async fn attempt(
     shard: &MultiShard,
-    cx: &Context,
+    cx: &Arc<Context>,
     pass: &mut Pass<'_>,
     seen: &mut Seen,
     action: &Action,
@@ -124,7 +127,7 @@ async fn attempt(
 
 struct Actor<'a> {
     shard: &'a MultiShard,
-    cx: &'a Context,
+    cx: &'a Arc<Context>,
     state: &'a ShardState,
 }
 
@@ -220,8 +223,9 @@ impl Actor<'_> {
         };
         let (topology, events) = (cx.topology.clone(), cx.events.clone());
         let (spec, about) = (shard.spec.clone(), shard.object_ref(&()));
+        let clients = routes::PrimaryService(shard.clone(), cx.clone());
         cx.shards.tasks.spawn(async move {
-            let result = topology.hand_over(&global, &spec, &order, Box::pin(hurry)).await;
+            let result = topology.hand_over(&global, &spec, &order, Box::pin(hurry), &clients).await;
             drop(running);
             if let Err(why) = result {
                 let note = format!("Pod {} could not hand over to {}: {why}", order.from, order.to);

@@ -20,8 +20,7 @@ use tokio::time::{sleep, timeout};
 
 use self::calls::{CALL_INTERVAL, ElectionState, Failover, call_until_led, election};
 use self::memory::{Leader, UnderWay};
-use super::observe;
-use super::task::Task;
+use super::{observe, routes};
 use crate::controllers::child::topology;
 use crate::controllers::context::Context;
 use crate::events::EventReason;
@@ -139,7 +138,7 @@ async fn sign_of_life(cx: &Context, shard: &MultiShard, global: &Access, pod: &O
     let mut before = Roles::default();
     loop {
         let staying = cx.objects.get(pod).filter(|pod| !pod.deleting).and_then(|pod| pod.instance);
-        let roles = cx.topology.roles(global, &shard.spec).await;
+        let roles = follow_roles(cx, shard, global).await;
         let replays = roles.members.iter().any(|(pod, now)| {
             let then = before.members.get(pod).and_then(|then| lsn(&then.replayed));
             then.is_some() && lsn(&now.replayed) > then
@@ -175,11 +174,11 @@ async fn recover(cx: Arc<Context>, leader: Leader, pod: ObjectKey) {
 /// with the handover. True if the shard has a new primary by then.
 async fn is_handed_over(cx: &Context, shard: &MultiShard, leader: &Leader, pod: &ObjectKey) -> bool {
     let waits = |pod: Observed| pod.deleting && pod.has_label(labels::AWAITS_HANDOVER, "true");
-    let is_under_way = || hands_over(cx, shard);
+    let is_under_way = || cx.shards.hands_over(shard);
     while cx.objects.get(pod).is_some_and(waits) || is_under_way() {
         let Ok(global) = topology::of_shard(shard, cx).await else { break };
         let was_under_way = is_under_way();
-        let roles = cx.topology.roles(&global, &shard.spec).await;
+        let roles = follow_roles(cx, shard, &global).await;
         if election(leader, &roles) == ElectionState::Won {
             return roles.primary.as_deref() != Some(pod.name.as_str());
         }
@@ -191,8 +190,12 @@ async fn is_handed_over(cx: &Context, shard: &MultiShard, leader: &Leader, pod: 
     false
 }
 
-fn hands_over(cx: &Context, shard: &MultiShard) -> bool {
-    cx.shards.with(shard, |known| known.task == Some(Task::Handover))
+/// Asks for the roles, and leads direct clients to a new primary at once.
+async fn follow_roles(cx: &Context, shard: &MultiShard, global: &Access) -> Roles {
+    let asked = cx.clock.moment();
+    let roles = cx.topology.roles(global, &shard.spec).await;
+    routes::hurry(shard, cx, &roles, asked).await;
+    roles
 }
 
 async fn run_failover(
@@ -230,7 +233,7 @@ struct ShardFailover<'a> {
 
 impl Failover for ShardFailover<'_> {
     async fn election(&self) -> ElectionState {
-        election(self.leader, &self.cx.topology.roles(&self.global, &self.shard.spec).await)
+        election(self.leader, &follow_roles(self.cx, self.shard, &self.global).await)
     }
 
     fn is_gone(&self) -> bool {
@@ -247,7 +250,7 @@ impl Failover for ShardFailover<'_> {
 
     async fn trigger(&self) -> Option<Vec<String>> {
         // A primary that seemed to have ended may only have been busy.
-        if hands_over(self.cx, self.shard) {
+        if self.cx.shards.hands_over(self.shard) {
             return None;
         }
         let cells = self.cells.lock().clone();

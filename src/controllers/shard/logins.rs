@@ -22,6 +22,7 @@ use multigres_planner::password::StoredPassword;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
 
+use super::certificates;
 use super::superuser::revert_manual_change;
 use crate::apply::OwnerReference;
 use crate::build::secrets::{monitor, role_connection};
@@ -82,7 +83,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     // Another shard has the roles of applications if this one has no record.
     let no_record = DatabaseRecord::default();
     let record = shard.spec.database_record.as_ref().unwrap_or(&no_record);
-    if shard.spec.paused || roles.serving_writes != Truth::True {
+    if shard.spec.paused || roles.serving_writes != Truth::True || certificates::lacks_authority(shard, cx) {
         return LoginReport::default();
     }
     revert_manual_change(shard, cx).await;
@@ -107,7 +108,8 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     let with_hash = wanted.iter().find(|role| role.password.as_deref().is_some_and(is_hash));
     cx.shards.with(shard, |known| known.role_with_hash = with_hash.map(|role| role.name.to_owned()));
     let protection = protection(&shard.spec);
-    let digest = digest(shard, record, &wanted, &connections, &protection);
+    let digest =
+        digest(shard, record, &wanted, &connections, &protection, cx.shards.authority(shard).as_deref());
     if let Some(checked) = checked.filter(|checked| checked.digest == digest) {
         remember(Some(CheckedLogins { secrets: state.filter(|_| troubles.is_empty()), ..checked }));
         return LoginReport { roles: None, troubles };
@@ -162,12 +164,12 @@ async fn write_secrets(
     record: &DatabaseRecord,
     wanted: &mut [WantedRole<'_>],
 ) -> Vec<Trouble> {
-    let mut troubles = Vec::new();
+    let (mut troubles, authority) = (Vec::new(), cx.shards.authority(shard));
     for wanted in wanted {
         let role = record.roles.iter().find(|role| role.name == wanted.name);
         let Some((role, password)) = role.zip(wanted.password.as_deref()) else { continue };
         let told = role.password_secret_ref.is_none().then_some(password);
-        let manifest = role_connection(shard, record, &role.name, told);
+        let manifest = role_connection(shard, record, &role.name, told, authority.as_deref());
         if let Some(trouble) = secrets::publish(shard, cx, &manifest).await {
             troubles.push(trouble);
             wanted.password = None;
@@ -231,11 +233,13 @@ fn digest(
     wanted: &[WantedRole<'_>],
     connections: &[Option<SecretData>],
     protection: &str,
+    authority: Option<&str>,
 ) -> u64 {
     let mut hasher = DefaultHasher::new();
-    let form = role_connection(shard, record, "", None).body;
+    let form = |role: &str| role_connection(shard, record, role, None, authority).body;
+    let forms: Vec<_> = wanted.iter().map(|role| role.name).chain([""]).map(form).collect();
     // These are plain data, so serialization cannot fail.
-    serde_json::to_string(&(record, form, connections, protection)).unwrap_or_default().hash(&mut hasher);
+    serde_json::to_string(&(record, forms, connections, protection)).unwrap_or_default().hash(&mut hasher);
     for role in wanted {
         (role.name, &role.password).hash(&mut hasher);
     }
@@ -260,9 +264,9 @@ mod tests {
         ];
         let (mut shard, record) = (shard(), DatabaseRecord::default());
         for (index, change) in changes.into_iter().enumerate() {
-            let before = digest(&shard, &record, &[], &[], "");
+            let before = digest(&shard, &record, &[], &[], "", None);
             change(&mut shard);
-            assert_ne!(digest(&shard, &record, &[], &[], ""), before, "{index}");
+            assert_ne!(digest(&shard, &record, &[], &[], "", None), before, "{index}");
         }
     }
 
@@ -270,7 +274,7 @@ mod tests {
     fn an_edited_connection_secret_changes_the_digest() {
         let (shard, record) = (shard(), DatabaseRecord::default());
         let data = |host: &str| Some(SecretData::from([("host".to_owned(), ByteString(host.into()))]));
-        let digest = |connection: Option<SecretData>| digest(&shard, &record, &[], &[connection], "");
+        let digest = |connection: Option<SecretData>| digest(&shard, &record, &[], &[connection], "", None);
         assert_eq!(digest(data("a")), digest(data("a")));
         for edited in [data("b"), Some(SecretData::new()), None] {
             assert_ne!(digest(edited), digest(data("a")));

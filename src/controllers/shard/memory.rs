@@ -6,7 +6,7 @@ use std::sync::Arc;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{CopyProgress, DrillStatus, MultiShard};
 use multigres_planner::Moment;
-use multigres_planner::shard::ShardMemory;
+use multigres_planner::shard::{PrimaryRoute, ReadRoutes, ShardMemory};
 use tokio_util::task::TaskTracker;
 
 use super::backups::memory::Backups;
@@ -50,8 +50,15 @@ pub(super) struct Remembered {
     pub role_with_hash: Option<String>,
     pub lost: Lost,
     pub collations: Option<Collations>,
-    /// Moment at which the certificate of pgBackRest was last valid.
-    pub certificate_checked: Option<Moment>,
+    /// Moment at which each Secret with a certificate was last valid.
+    pub certificates_checked: BTreeMap<String, Moment>,
+    /// See [`Memory::authority`].
+    pub authority: Option<String>,
+    /// The state of the primary's Service, once it was read.
+    pub primary_route: Option<PrimaryRoute>,
+    /// The pods that this Service has left and that may still have its sessions, with the moment of leaving.
+    pub left: BTreeMap<String, Moment>,
+    pub read_routes: ReadRoutes,
     /// Reason of the condition `BackedUp`.
     pub backed_up: Reported,
     /// The last finished drill.
@@ -75,6 +82,16 @@ impl Memory {
             failovers: Failovers::new(memories, waker),
             readiness: ReadySince::new(memories),
         }
+    }
+
+    /// The authority of the certificate that the operator has issued for the direct clients of a shard.
+    pub fn authority(&self, shard: &MultiShard) -> Option<String> {
+        self.with(shard, |known| known.authority.clone()).filter(|_| shard.spec.has_issued_certificate())
+    }
+
+    /// True while the primary of a shard hands over.
+    pub(super) fn hands_over(&self, shard: &MultiShard) -> bool {
+        self.with(shard, |known| known.task == Some(Task::Handover))
     }
 
     /// Reads or changes the state about a shard.

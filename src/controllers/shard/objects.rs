@@ -7,7 +7,7 @@ use multigres_planner::shard::{Decision, Pool, ShardState};
 
 use super::observe::Seen;
 use super::restore::RestoreReport;
-use super::{backup_tls, backups, drill, import, logins, restore, shard_map, superuser};
+use super::{backups, certificates, drill, import, logins, restore, routes, shard_map, superuser};
 use crate::apply::OwnerReference;
 use crate::build::{bucket_mark, disruption_budget, first_copy};
 use crate::controllers::child::objects::apply as apply_all;
@@ -26,9 +26,10 @@ pub async fn apply(
 ) -> (RestoreReport, Option<ImportStatus>) {
     let (owner, troubles, wanted) = (OwnerReference::to(shard), &mut pass.result.troubles, &mut pass.wanted);
     let import = import::plan(shard, cx, &seen.state, wanted).await;
-    let (wait, has_clients) = (decision.password_wait.as_ref(), !import::is_unfinished(import.as_ref()));
+    troubles.extend(certificates::ensure(shard, cx).await);
+    let has_clients = !import::is_unfinished(import.as_ref()) && !certificates::lacks_authority(shard, cx);
+    let wait = decision.password_wait.as_ref();
     let may_start = superuser::ensure(shard, cx, &seen.password, wait, has_clients, troubles).await;
-    troubles.extend(backup_tls::ensure(shard, cx, &owner).await);
     troubles.extend(logins::ensure_monitor(shard, cx, &owner).await);
     keep_instances(shard, cx, &seen.state, decision, wanted);
     let restore = restore::plan(shard, cx, wanted).await;
@@ -62,6 +63,7 @@ pub async fn apply(
         // A volume without a password would look as if the password of its data was lost.
         wanted.hold(&["StatefulSet", "PersistentVolumeClaim"]);
     }
+    routes::keep_primary(shard, cx, wanted);
     pass.apply(shard, cx).await;
     // A drill that cannot start must not block anything else.
     drill::note_attempt(shard, cx, &apply_all(shard, cx, &drill).await.troubles).await;

@@ -9,6 +9,7 @@ use multigres_crds::labels::Labels;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_crds::{defaults, labels};
+use multigres_planner::Moment;
 use multigres_planner::shard::{Handovers, NewRoot, ShardState};
 
 use self::instances::Instances;
@@ -26,6 +27,8 @@ use crate::topology::Roles;
 pub struct Seen {
     /// The input of the planner.
     pub state: ShardState,
+    /// The moment before the poolers were asked for their roles.
+    pub asked: Moment,
     /// The state of the superuser's password.
     pub password: Review,
     /// Containers whose image was changed by the platform when they were created.
@@ -37,6 +40,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     let password = superuser::review(shard, cx).await;
     // Read before the roles, which then show the result of a task that has just ended.
     let task = cx.shards.with(shard, |known| known.task.clone());
+    let asked = cx.clock.moment();
     let roles = roles(shard, cx).await;
     let mut handovers = handovers(shard, task == Some(Task::Handover));
     let importer = import::importer(shard, cx).filter(|_| !must_renew(shard, cx));
@@ -79,7 +83,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         backups: backups::observe(shard, cx, &roles),
         roles,
     };
-    Seen { state, password, rewritten }
+    Seen { state, asked, password, rewritten }
 }
 
 /// True if an instance would otherwise keep its certificate until it expires.

@@ -122,12 +122,9 @@ fn has_started(shard: &MultiShard, cx: &Context) -> bool {
 /// copied to no other one.
 async fn connection(shard: &MultiShard, cx: &Context, password: Option<&str>) -> Option<Trouble> {
     let record = shard.spec.database_record.as_ref()?;
-    publish(
-        shard,
-        cx,
-        &secrets::connection(shard, record, password.filter(|_| shard.spec.password.generated)),
-    )
-    .await
+    let (password, authority) =
+        (password.filter(|_| shard.spec.password.generated), cx.shards.authority(shard));
+    publish(shard, cx, &secrets::connection(shard, record, password, authority.as_deref())).await
 }
 
 /// Creates the password Secret again, with the password of the connection Secret.

@@ -1,21 +1,30 @@
 //! The programs of `docs/clients.md`, through a gateway and with direct access.
 
-use std::process::Command;
+mod checks;
+mod gitea;
+
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use kube::ResourceExt;
+use futures::future::try_join_all;
 use testbed::pki::Authority;
+use tokio::time::timeout;
 
+use self::checks::{CLIENTS, Checks};
+pub use self::gitea::gitea_keeps_its_data;
+use super::direct::owner;
+use super::failover::{fail_over, primary};
 use super::renewal::store;
 use super::rollout::all_are_replaced;
-use crate::bench::{Bench, STAYS, STAYS_WITH_DIRECT_ACCESS};
-use crate::cluster::POSTGRES;
+use crate::bench::Bench;
+use crate::cluster::PATIENCE;
 use crate::connection::Connection;
 use crate::episode::Episode;
 use crate::patients::Patients;
 
 const DOCUMENT: &str = include_str!("../../../docs/clients.md");
+/// More transactions at once than a pooler allows by default.
+const TRANSACTIONS: usize = 30;
 
 /// The first column of the document's table, and a command with the URI in `$URI`. These run in a pod, because their
 /// version must match that of the server.
@@ -40,21 +49,10 @@ const TOOLS: [(&str, &str); 7] = [
         r#"psql -X "$URI" -c 'begin; create foreign data wrapper w; rollback'"#,
     ),
 ];
-/// The same for drivers, which run on the machine of the test. JDBC has its URI in `$JDBC`.
-const DRIVERS: [(&str, &str); 3] = [
-    ("psycopg 3", "/usr/bin/python3 client.py"),
-    ("the JDBC driver, with its defaults", "java -cp /usr/share/java/postgresql.jar Client.java"),
-    (
-        "the JDBC driver, with `preferQueryMode=simple`",
-        r#"JDBC="$JDBC&preferQueryMode=simple" java -cp /usr/share/java/postgresql.jar Client.java"#,
-    ),
-];
-/// The parameters with which libpq and JDBC find the primary.
-const PRIMARY: [&str; 2] = ["?target_session_attrs=read-write", "?targetServerType=primary"];
 
 /// The direct address leads to the primary wherever that is, and serves the programs that gateways refuse.
 pub async fn clients_reach_postgresql_directly(bench: &mut Bench) -> anyhow::Result<()> {
-    const CLIENTS: &str = r#"set -e
+    const SCRIPT: &str = r#"set -e
         psql -XAt "$0" -c 'select pg_is_in_recovery()'
         pg_dump --table=journal "$0" | grep -c '^COPY public.journal'
         pg_recvlogical --dbname="$0" --slot=changes --create-slot
@@ -64,73 +62,89 @@ pub async fn clients_reach_postgresql_directly(bench: &mut Bench) -> anyhow::Res
         sleep 1
         pg_recvlogical --dbname="$0" --slot=changes --drop-slot"#;
     let (cluster, _) = bench.cluster().await?;
-    let episode = Episode::begin(cluster, "direct access, and a statement of 32 s").disrupting_none();
-    let session = cluster.journal.gateway().connect().await?;
-    let slow = tokio::spawn(async move { session.batch_execute("select pg_sleep(32)").await });
-    cluster.change(&[(STAYS, STAYS_WITH_DIRECT_ACCESS)]).await?;
+    let episode = Episode::begin(cluster, "direct access, and long transactions").disrupting_none();
+    let gateway = cluster.journal.gateway().within(PATIENCE);
+    let slow = ["select 1", "begin"].map(|first| {
+        let gateway = gateway.clone();
+        tokio::spawn(async move {
+            let session = gateway.connect().await?;
+            for statement in [first, "select 1", "select pg_sleep(36)", "commit"] {
+                session.batch_execute(statement).await?;
+            }
+            anyhow::Ok(())
+        })
+    });
     let seen = cluster.settled().await?;
     let uri = Connection::made(cluster.client(), &cluster.manifest).await?.direct.context("no uri_direct")?;
     let client = seen.standby().context("no standby")?;
-    let output = cluster.exec(&client, &["sh", "-c", CLIENTS, &uri]).await?;
+    let output = cluster.exec(&client, &["sh", "-c", SCRIPT, &uri]).await?;
     ensure!(output == "f\n1\n1\n", "{output}");
-    cluster.change(&[(STAYS_WITH_DIRECT_ACCESS, STAYS)]).await?;
-    slow.await?.context("the gateway limits statements")?;
+    // Each stays open until all have begun.
+    let transactions = (0..TRANSACTIONS).map(async |_| {
+        let session = gateway.connect().await?;
+        session.batch_execute("begin").await?;
+        session.batch_execute("select 1").await?;
+        anyhow::Ok(session)
+    });
+    for session in
+        timeout(PATIENCE, try_join_all(transactions)).await.context("the gateway limits transactions")??
+    {
+        session.batch_execute("commit").await?;
+    }
+    for statement in slow {
+        statement.await?.context("the gateway limits statements")?;
+    }
     episode.end(cluster).await
+}
+
+/// The clients in Python, and the probes of PostgreSQL's behavior, through the `uri` of an owner.
+pub async fn python_clients_work_from_the_secret(bench: &mut Bench) -> anyhow::Result<()> {
+    checks::install(&["python"])?;
+    let (cluster, node) = bench.cluster().await?;
+    let keys = owner(cluster).await?.keys;
+    let only = "django,sqlalchemy,sqlalchemy-asyncpg,psycopg3,asyncpg,probe";
+    Checks::run(cluster, node, [&keys["uri"], &keys["jdbcUri"]], only).await?.all_pass()
 }
 
 /// Runs each client in both ways, and compares the results with the document.
 pub async fn the_table_of_clients_is_true(bench: &mut Bench) -> anyhow::Result<()> {
-    testbed::install_packages(&["python3-psycopg", "libpostgresql-jdbc-java", "default-jdk-headless"])?;
+    checks::install(&["python", "node", "java", "go", "gitea", "ruby"])?;
     let (cluster, node) = bench.cluster().await?;
-    let (namespace, database) = (cluster.manifest.namespace, cluster.manifest.database);
-    let connection = Connection::made(cluster.client(), &cluster.manifest).await?;
-    let password = connection.password.context("no password")?;
-    let pods: Vec<String> = cluster.see().await?.pods.iter().map(ResourceExt::name_any).collect();
-    let gateway = [connection.service];
-    let mut columns = Vec::new();
-    for (services, [libpq, jdbc]) in [(&gateway[..], ["", "?"]), (&pods[..], PRIMARY)] {
-        let mut forwarded = Vec::new();
-        for service in services {
-            forwarded
-                .push(format!("127.0.0.1:{}", node.forward_service(namespace, service, POSTGRES).await?));
+    let superuser = Connection::made(cluster.client(), &cluster.manifest).await?.keys;
+    let pod = cluster.see().await?.standby().context("no standby")?;
+    let mut rows = Vec::new();
+    for (tool, command) in TOOLS {
+        let mut cells = vec![tool];
+        for key in ["uri", "uri_gateway"] {
+            let script = format!("URI=$0; {command}");
+            let result =
+                cluster.exec(&pod, &["bash", "-eo", "pipefail", "-c", &script, &superuser[key]]).await;
+            cells.push(if result.is_ok() { "works" } else { "fails" });
         }
-        let uri = |hosts: &[String]| format!("postgresql://postgres@{}/{database}{libpq}", hosts.join(","));
-        let jdbc = format!("jdbc:postgresql://{}/{database}{jdbc}", forwarded.join(","));
-        let cell = |command: &str, result: anyhow::Result<()>| {
-            let Err(error) = result else { return "works" };
-            cluster.report.command(command, &format!("{error:#}").replace(&password, "…"));
-            "fails"
-        };
-        let mut cells = Vec::new();
-        for (_, command) in TOOLS {
-            let script = format!("export URI=$0 PGPASSWORD=$1; {command}");
-            let output = cluster
-                .exec(&pods[0], &["bash", "-eo", "pipefail", "-c", &script, &uri(services), &password])
-                .await;
-            cells.push(cell(command, output.map(drop)));
-        }
-        let variables = [("PGPASSWORD", password.clone()), ("URI", uri(&forwarded)), ("JDBC", jdbc)];
-        cells.extend(DRIVERS.map(|(_, command)| cell(command, run_driver(command, variables.clone()))));
-        columns.push(cells);
+        rows.push(format!("| {} |\n", cells.join(" | ")));
     }
-    let row = |(at, (client, _)): (usize, (&str, &str))| {
-        format!("| {client} | {} | {} |\n", columns[0][at], columns[1][at])
-    };
-    let rows: Vec<String> = TOOLS.into_iter().chain(DRIVERS).enumerate().map(row).collect();
-    ensure!(DOCUMENT.contains(&rows.concat()), "docs/clients.md must have these rows:\n{}", rows.concat());
-    let tables = "copied, drivers, pgbench_accounts, pgbench_branches, pgbench_history, pgbench_tellers";
-    cluster.journal.gateway().connect().await?.batch_execute(&format!("drop table {tables}")).await?;
-    Ok(())
-}
+    // Gitea needs the schema for itself.
+    cluster.journal.retire();
+    let tables = "select string_agg(format('drop table %I cascade', tablename), ';') from pg_tables where schemaname = 'public'";
+    cluster.local_sql(&primary(cluster).await?, &format!("do $$begin execute ({tables}); end$$")).await?;
 
-fn run_driver(command: &str, variables: [(&str, String); 3]) -> anyhow::Result<()> {
-    let output = Command::new("sh")
-        .args(["-c", command])
-        .current_dir("tests/e2e/scenarios/clients")
-        .envs(variables)
-        .output()?;
-    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    Ok(())
+    let keys = owner(cluster).await?.keys;
+    let direct = async || Checks::run(cluster, node, [&keys["uri"], &keys["jdbcUri"]], "*").await;
+    direct().await?.all_pass()?;
+    fail_over(cluster).await?;
+    cluster.settled().await?;
+    let direct = direct().await?;
+    direct.all_pass().context("after a failover")?;
+    // The checks choose the protocol themselves.
+    let jdbc = keys["jdbcUriGateway"].replace("&preferQueryMode=simple", "");
+    let pooled = Checks::run(cluster, node, [&keys["uri_gateway"], &jdbc], "*").await?;
+    rows.extend(
+        CLIENTS.map(|(name, title)| {
+            format!("| {title} | {} | {} |\n", direct.verdict(name), pooled.verdict(name))
+        }),
+    );
+    ensure!(DOCUMENT.contains(&rows.concat()), "docs/clients.md must have these rows:\n{}", rows.concat());
+    bench.discard_cluster().await
 }
 
 /// A time limit replaces the gateway under a pool of connections. Then direct access gets the gateway's certificate.
@@ -152,7 +166,7 @@ pub async fn gateways_drain_and_share_their_certificate(bench: &mut Bench) -> an
     store(&node.kubectl(), cluster.manifest.namespace, &Authority::new()?.server_named(&["gateway"])?)
         .await?;
     let tls = format!("{GATEWAY}tls: {{secretRef: {{name: gateway-certificate}}}}, ");
-    cluster.change(&[(GATEWAY, &tls), (STAYS, STAYS_WITH_DIRECT_ACCESS)]).await?;
+    cluster.change(&[(GATEWAY, &tls)]).await?;
     all_are_replaced(cluster, &before).await?;
     let client = cluster.settled().await?.standby().context("no standby")?;
     let uri = Connection::made(cluster.client(), &cluster.manifest).await?.direct.context("no uri_direct")?;

@@ -21,17 +21,23 @@ use crate::patients::Patients;
 
 const RESTORE_WAL: &str = "sh /etc/pgctld/restore_wal.sh";
 
-/// A paused operator does not hand over. So the pod ends after its wait, and the orchestrators elect a primary.
 pub async fn a_deleted_primary_is_replaced(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, _) = bench.cluster().await?;
-    let primary = primary(cluster).await?;
     let episode = Episode::begin(cluster, "the primary's pod deleted");
-    pause(cluster).await?;
-    cluster.show(&["delete", "pod", &primary, "--wait=false"]).await?;
-    another_primary(cluster, &primary).await?;
-    set_paused(cluster, "null").await?;
+    fail_over(cluster).await?;
     episode.end(cluster).await?;
     a_member_can_use_the_archive(cluster).await
+}
+
+/// A paused operator does not hand over. So the pod ends after its wait, and the orchestrators elect a primary.
+pub async fn fail_over(cluster: &Cluster) -> anyhow::Result<()> {
+    let primary = primary(cluster).await?;
+    pause(cluster).await?;
+    cluster.show(&["delete", "pod", &primary, "--wait=false"]).await?;
+    let mut seen = another_primary(cluster, &primary).await?;
+    seen.pods.retain(|pod| pod.name_any() != primary);
+    cluster.secret_leads_to_primary(&seen).await.context("while the cluster is paused")?;
+    set_paused(cluster, "null").await
 }
 
 /// A standby that has voted gets archived WAL only with the consent of its primary. It needs this after a long absence.

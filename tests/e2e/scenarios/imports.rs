@@ -72,6 +72,13 @@ impl Target<'_> {
         self.labeled("multishards", "", "status.primary").await
     }
 
+    /// A pod for clients of the primary. Not every network lets a pod reach itself through a Service.
+    async fn standby(&self) -> anyhow::Result<String> {
+        let primary = self.primary().await?;
+        let pods = self.labeled("pods", &format!(",{}", labels::POOL), "metadata.name").await?;
+        pods.split_whitespace().rfind(|pod| *pod != primary).map(str::to_owned).context("there is no standby")
+    }
+
     /// Waits for a step of the import, and returns its message. No client may have a Secret while the data is copied.
     async fn reach(&self, wanted: &str) -> anyhow::Result<String> {
         let (mut last, mut last_step) = (String::new(), String::new());
@@ -104,7 +111,7 @@ impl Target<'_> {
         timeout(2 * PATIENCE, reached).await.with_context(|| format!("the import does not reach {wanted}"))?
     }
 
-    /// Waits until the role `app` can write through a gateway with its Secret.
+    /// Waits until the role `app` can write with its Secret.
     async fn first_write(&self) -> anyhow::Result<Instant> {
         let written = async {
             let uri = loop {
@@ -114,9 +121,13 @@ impl Target<'_> {
                 }
                 sleep(INTERVAL).await;
             };
-            let write =
-                format!("psql \"$(echo {uri} | base64 -d)\" -c 'update pgbench_branches set bid = bid'");
-            self.shell(&self.primary().await?, &format!("unset PGPASSWORD; {write}")).await?;
+            // The Service gets its pod just before the Secret is written, and kube-proxy follows with a delay.
+            let write = format!(
+                r#"unset PGPASSWORD; uri=$(echo {uri} | base64 -d)
+                for _ in $(seq 25); do pg_isready -q -t 2 -d "$uri" && break; sleep 0.2; done
+                psql "$uri" -c 'update pgbench_branches set bid = bid'"#
+            );
+            self.shell(&self.standby().await?, &write).await?;
             anyhow::Ok(Instant::now())
         };
         timeout(2 * PATIENCE, written).await.context("the role gets no Secret")?

@@ -9,6 +9,7 @@ mod certificates;
 mod clients;
 mod copies;
 mod corrections;
+mod direct;
 mod etcd;
 pub mod external;
 pub mod failover;
@@ -127,7 +128,16 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(interruptions::the_successor_is_killed_in_each_step, "Handovers lose the successor"),
     scenario!(interruptions::a_drain_ends_the_wait_for_a_checkpoint, "A drain meets a slow checkpoint"),
     scenario!(interruptions::an_aborted_rewind_is_replaced_by_a_copy, "A rewind is aborted"),
-    scenario!(clients::clients_reach_postgresql_directly, "Direct access, and a long statement"),
+    scenario!(clients::clients_reach_postgresql_directly, "Direct access, and long transactions"),
+    scenario!(clients::python_clients_work_from_the_secret, "Drivers and ORMs in Python use a Secret"),
+    scenario!(direct::the_services_lead_to_their_instances, "The Services of the primary and the standbys"),
+    scenario!(direct::full_instances_stop_no_failover, "Clients use up all connections"),
+    scenario!(
+        direct::no_session_stays_on_a_former_primary,
+        "Direct clients in a failover without the operator"
+    ),
+    soak!(direct::the_secret_is_measured, "The speed of direct clients"),
+    scenario!(clients::gitea_keeps_its_data, "Gitea is switched over, rolled out and restored"),
     scenario!(clients::the_table_of_clients_is_true, "Drivers and tools connect"),
     scenario!(
         clients::gateways_drain_and_share_their_certificate,

@@ -15,13 +15,15 @@ use testbed::{Image, Kubectl, Node};
 use tokio::time::timeout;
 
 use super::rollout::{EXPORTER, exporter, rolled_out};
-use crate::bench::{Bench, STAYS, STAYS_WITH_DIRECT_ACCESS, delete_namespace};
+use crate::bench::{Bench, STAYS, delete_namespace};
 use crate::cluster::{Cluster, PATIENCE, POSTGRES, create_namespace};
 use crate::connection::Connection;
 use crate::episode::Episode;
 
 pub const NAMESPACE: &str = "strangers";
 pub const STRANGER: &str = "deployment/stranger";
+const CLOSED: &str = "connection: Gateway";
+const OPEN: &str = "connection: Gateway\n        directAccess: {enabled: true}";
 
 /// Prints the arguments that accept a connection. Each one is an address with a port.
 const REACH: &str = r#"
@@ -34,12 +36,12 @@ wait"#;
 type Targets = BTreeSet<String>;
 
 /// Without network policies, every pod can reach every open port of a cluster. With them, pods of other namespaces
-/// reach only the PostgreSQL ports of the gateways, and the cluster still works.
+/// reach only the PostgreSQL ports of the gateways, and of instances with direct access, and the cluster still works.
 pub async fn other_namespaces_reach_only_gateways(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, node) = bench.cluster().await?;
     node.load(vec![Image::exporter()]).await?;
     let (database, exporter) = exporter(EXPORTER);
-    let change = [(database, exporter.as_str())];
+    let change = [(database, exporter.as_str()), (STAYS, &format!("{STAYS}\n        {CLOSED}"))];
     Box::pin(rolled_out(cluster, "an exporter beside each instance", &change)).await?;
     node.enforce_network_policies().await?;
     let kubectl = node.kubectl();
@@ -58,9 +60,12 @@ pub async fn other_namespaces_reach_only_gateways(bench: &mut Bench) -> anyhow::
 
     let instances = cluster.see().await?.pods.into_iter().filter_map(|pod| pod.status?.pod_ip);
     let with_instances = instances.map(|address| format!("{address}:{POSTGRES}")).chain(open).collect();
-    cluster.change(&[(STAYS, STAYS_WITH_DIRECT_ACCESS)]).await?;
+    cluster.change(&[(CLOSED, OPEN)]).await?;
     until_reached(cluster, &kubectl, &all, &with_instances).await.context("with direct access")?;
-    cluster.change(&[(STAYS_WITH_DIRECT_ACCESS, STAYS)]).await?;
+    Box::pin(rolled_out(cluster, "direct connections again", &[(OPEN, "")])).await?;
+    let (all, open) = listening(cluster, node).await?;
+    let with_instances = all.iter().filter(|target| target.ends_with(":5432")).cloned().chain(open).collect();
+    until_reached(cluster, &kubectl, &all, &with_instances).await.context("with connection: Direct")?;
 
     // The new pod needs connections to and from etcd, the other instances and their pgBackRest.
     let standby = cluster.see().await?.standby().context("there is a standby")?;

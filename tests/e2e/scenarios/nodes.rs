@@ -1,4 +1,4 @@
-//! Three workers fail in a seeded series, while a client on each of them writes and reads.
+//! Three workers fail in a seeded series, while two clients on each of them write and read.
 
 mod assigned_ids;
 mod faults;
@@ -30,8 +30,10 @@ use crate::soak;
 use faults::{FAULTS, Fault, worker_of_primary};
 use table::Row;
 
-/// The indexes of the workers, and of their clients.
+/// The indexes of the workers, and of their clients that use gateways.
 const WORKERS: [usize; 3] = [0, 1, 2];
+/// The indexes of all clients. The further ones use the Service of the primary.
+const CLIENTS: [usize; 6] = [0, 1, 2, 3, 4, 5];
 
 /// A fault, the distance of its worker from that of the primary, and the time for which a worker is down at least.
 type Blow = (Fault, usize, Duration);
@@ -132,7 +134,7 @@ async fn play(
         // The gateways had connections to the address that the pod has lost with its node.
         if fault == Fault::Node(NodeFault::Killed) && victim == primary {
             faults::make_primary(cluster, &former).await?;
-            clients.until_steady(&WORKERS).await.context("after the former primary has taken over again")?;
+            clients.until_steady(&CLIENTS).await.context("after the former primary has taken over again")?;
         }
     }
     Ok(())
@@ -148,8 +150,10 @@ async fn strike(
     lasts: Duration,
 ) -> anyhow::Result<Row> {
     let (began, writes, stale_reads) = (Instant::now(), clients.writes().len(), clients.stale_reads());
-    let spared: Vec<usize> =
-        WORKERS.into_iter().filter(|worker| *worker != victim || !matches!(fault, Fault::Node(_))).collect();
+    let spared: Vec<usize> = CLIENTS
+        .into_iter()
+        .filter(|client| client % WORKERS.len() != victim || !matches!(fault, Fault::Node(_)))
+        .collect();
     let mut is_stuck = false;
     match fault {
         Fault::Node(fault) => {
@@ -163,10 +167,10 @@ async fn strike(
         Fault::Rollout => faults::roll_out(cluster).await?,
         Fault::OperatorKilled => faults::kill_operator(&bench.node).await?,
     }
-    clients.until_steady(&WORKERS).await?;
+    clients.until_steady(&CLIENTS).await?;
     operator_is_scaled(&bench.node).await?;
     cluster.ready().await?;
-    clients.until_steady(&WORKERS).await?;
+    clients.until_steady(&CLIENTS).await?;
     let pauses = spared.iter().map(|client| clients.longest_pause(&[*client], began));
     Ok(Row {
         fault,

@@ -135,6 +135,11 @@ async fn each_secret_leads_to_its_shard(database: &Database<'_>, shards: &[&str]
         database
             .write(index, &format!("insert into marks values ('{shard}') on conflict do nothing"))
             .await?;
+        let update =
+            format!("psql -XAtq \"$GATEWAY_{index}\" -c 'update marks set shard = shard returning shard'");
+        let command = ["sh", "-c", &update];
+        let mark = patiently(|| database.in_client(&command)).await?;
+        ensure!(mark.trim() == *shard, "the gateway of {shard} leads to {mark}");
     }
     let marks = database.on_all("select shard from marks").await?;
     ensure!(marks == shards, "the rows of the shards: {marks:?}");

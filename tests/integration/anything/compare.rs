@@ -92,7 +92,7 @@ pub fn compare(
             if !object["metadata"]["deletionTimestamp"].is_null() {
                 comparison.differences.push(format!("{what} is being deleted"));
             }
-        } else if is_data(key) && explained.contains(key) {
+        } else if (is_data(key) && explained.contains(key)) || is_unused_certificate(key, there) {
             comparison.retained += 1;
         } else if waiting.iter().any(|shard| shard.holds(object, &[])) {
             comparison.held += 1;
@@ -127,11 +127,21 @@ pub fn is_instance(object: &Value) -> bool {
 /// True for the name of a Secret with certificates, or with the password of the exporter. If it is missing, the operator
 /// generates other content, and no data is lost.
 pub fn is_regenerated(secret: &str) -> bool {
-    secret.ends_with("-pgbackrest") || secret.ends_with("-monitor")
+    ["-pgbackrest", "-server-tls", "-monitor"].iter().any(|ending| secret.ends_with(ending))
 }
 
 fn is_data(key: &Key) -> bool {
     matches!(key.0.as_str(), "PersistentVolumeClaim" | "Secret")
+}
+
+/// True for the operator's certificate of a shard that now has one of the user. The operator deletes no Secret, so it
+/// stays until its shard is deleted.
+fn is_unused_certificate(key: &Key, there: &Objects) -> bool {
+    let is_its_shard = |shard: &Value| {
+        shard["spec"]["directAccess"]["tls"].is_object()
+            && owners(&there[key]).any(|owner| owner["uid"] == shard["metadata"]["uid"])
+    };
+    key.0 == "Secret" && key.1.ends_with("-server-tls") && there.values().any(is_its_shard)
 }
 
 fn owners(object: &Value) -> impl Iterator<Item = &Value> {
@@ -253,7 +263,7 @@ fn strip(spec: &mut Value) {
     }
 }
 
-/// Data of a ConfigMap or Secret, with a fixed text instead of the password. Regenerated Secrets differ each time, so
+/// Data of a ConfigMap or Secret, with fixed texts instead of the password and the authority. Regenerated Secrets differ each time, so
 /// only the names of their fields are included.
 fn data(object: &Value, all: &Objects) -> Value {
     if object["kind"] != "Secret" {
@@ -274,6 +284,11 @@ fn data(object: &Value, all: &Objects) -> Value {
         .collect();
     let fields = object["data"].as_object().into_iter().flatten();
     let fields = fields.map(|(name, value)| {
+        let authorities =
+            all.values().filter(|other| text(&other["metadata"]["name"]).ends_with("-server-tls"));
+        if authorities.map(|other| &other["data"]["ca.crt"]).any(|authority| authority == value) {
+            return (name.clone(), Value::from("AUTHORITY"));
+        }
         let plain =
             passwords.iter().fold(decode(value), |plain, password| plain.replace(password, "PASSWORD"));
         (name.clone(), Value::from(plain))

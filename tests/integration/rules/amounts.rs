@@ -5,14 +5,14 @@ use super::*;
 
 pub const CASES: &[Case] = &[
     ("C24", |c| c["spec"]["workloadRevision"] = json!(1), &[]),
-    ("C24", |c| c["spec"]["workloadRevision"] = json!(6), &[]),
+    ("C24", |c| c["spec"]["workloadRevision"] = json!(7), &[]),
     (
         "C24",
-        |c| c["spec"]["workloadRevision"] = json!(7),
+        |c| c["spec"]["workloadRevision"] = json!(8),
         &[(
             "Invalid",
             "spec.workloadRevision",
-            "this operator does not know revision 7: set 1 to 6, or upgrade the operator first",
+            "this operator does not know revision 8: set 1 to 7, or upgrade the operator first",
         )],
     ),
     (

@@ -40,12 +40,12 @@ pub const CREATED: &[Case] = &[
     ("K03", CELL, |_| {}, &[]),
     ("K03", SHARD, |_| {}, &[]),
     ("K03", ETCD, |_| {}, &[]),
-    ("C24", ADMIN, |c| c["spec"]["pods"] = json!({"workloadRevision": 6}), &[]),
+    ("C24", ADMIN, |c| c["spec"]["pods"] = json!({"workloadRevision": 7}), &[]),
     (
         "C24",
         ADMIN,
-        |c| c["spec"]["pods"] = json!({"workloadRevision": 7}),
-        &[("Invalid", "spec.pods.workloadRevision", "this operator does not know revision 7")],
+        |c| c["spec"]["pods"] = json!({"workloadRevision": 8}),
+        &[("Invalid", "spec.pods.workloadRevision", "this operator does not know revision 8")],
     ),
     (
         "K03",

@@ -92,9 +92,33 @@ pub const CREATED: &[Warned] = &[
     ),
     (
         "L05",
+        |c| {
+            database(c, 0)["spec"]["roles"][0]["connection"] = json!("Gateway");
+            database(c, 0)["spec"]["roles"][0]["connectionLimit"] = json!(20);
+        },
+        "role \"app\": sessions fail above connectionLimit 20 instead of waiting; use at least 80",
         |c| database(c, 0)["spec"]["roles"][0]["connectionLimit"] = json!(20),
-        "role \"app\": sessions fail above connectionLimit 20 instead of waiting; use at least 90",
-        |c| database(c, 0)["spec"]["roles"][0]["connectionLimit"] = json!(90),
+    ),
+    (
+        "W43",
+        |c| database(c, 0)["spec"]["connection"] = json!("Gateway"),
+        "gateways can lose rollbacks and mix up sessions (docs/clients.md): set connection: Direct, or acknowledge W43",
+        |c| database(c, 0)["spec"]["connection"] = json!("Direct"),
+    ),
+    (
+        "W45",
+        |c| cell(c)["spec"]["multiGateway"]["tls"] = json!({"secretRef": {"name": "certificate"}}),
+        "direct clients get the certificate of multiGateway.tls: add the name *.NAMESPACE.svc to it, and acknowledge W45",
+        |c| database(c, 0)["spec"]["connection"] = json!("Direct"),
+    ),
+    (
+        "W44",
+        |c| {
+            database(c, 0)["spec"]["connection"] = json!("Direct");
+            database(c, 0)["spec"]["directAccess"] = json!({"enabled": false});
+        },
+        "database \"short\": directAccess is ignored with connection: Direct; remove it",
+        |c| database(c, 0)["spec"]["primaryService"] = json!({"type": "NodePort"}),
     ),
     (
         "B10",
@@ -287,6 +311,15 @@ pub const CREATED: &[Warned] = &[
         },
         "loadBalancerSourceRanges is ignored: it limits a LoadBalancer, not the NodePort in \"zone-a\"",
         |c| cell(c)["spec"]["multiGateway"]["service"] = json!({"type": "NodePort"}),
+    ),
+    (
+        "W10",
+        |c| database(c, 0)["spec"]["primaryService"] = json!({"type": "LoadBalancer"}),
+        "LoadBalancer without tls or loadBalancerSourceRanges: open to everybody in the primary of \"short\"",
+        |c| {
+            let service = json!({"type": "LoadBalancer", "loadBalancerSourceRanges": ["10.0.0.0/8"]});
+            database(c, 0)["spec"]["primaryService"] = service;
+        },
     ),
     (
         "W32",
@@ -523,7 +556,7 @@ pub const CHANGED: &[Warned] = &[
     (
         "W18",
         |c| c["spec"]["workloadRevision"] = json!(1),
-        "workloadRevision 6 → 1 reverts the fixes of later revisions: see docs/revisions.md",
+        "workloadRevision 7 → 1 reverts the fixes of later revisions: see docs/revisions.md",
         nothing,
     ),
 ];

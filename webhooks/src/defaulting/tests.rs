@@ -73,6 +73,7 @@ fn the_sample_gets_only_defaults_that_it_lacks() {
         "/spec/databases/defaultDatabase": "users_db",
         "/spec/databases/images": images,
         "/spec/databases/postgresql": {"sizing": "Auto"},
+        "/spec/databases/connection": "Direct",
         "/spec/networkPolicy": {"enabled": true},
         "/spec/backup": backups(),
         "/spec/workloadRevision": revision,
@@ -107,6 +108,33 @@ fn an_update_keeps_the_revision() {
             additions.get("/spec/workloadRevision"),
             added.map(Value::from).as_ref(),
             "{new:?} {old:?}"
+        );
+    }
+}
+
+#[test]
+fn only_new_databases_of_revision_7_connect_directly() {
+    let of = |revision: i32, databases: Value| {
+        let mut cluster = minimal();
+        cluster["spec"]["workloadRevision"] = json!(revision);
+        cluster["spec"]["databases"] = databases;
+        cluster
+    };
+    for (new, old, added) in [
+        (of(7, json!({})), None, Some("Direct")),
+        (of(6, json!({})), None, None),
+        (of(7, json!({"connection": "Gateway"})), None, None),
+        (of(7, json!({})), Some(of(6, json!({}))), None),
+        (of(7, json!({})), Some(of(7, json!({}))), None),
+        (of(7, json!({})), Some(of(7, Value::Null)), Some("Direct")),
+        (of(6, json!({})), Some(of(7, json!({"connection": "Direct"}))), Some("Direct")),
+        (of(7, json!({})), Some(of(7, json!({"connection": "Gateway"}))), Some("Gateway")),
+    ] {
+        let additions = additions(&new, old.as_ref());
+        assert_eq!(
+            additions.get("/spec/databases/connection").and_then(Value::as_str),
+            added,
+            "{new} {old:?}"
         );
     }
 }

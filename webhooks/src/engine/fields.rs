@@ -9,7 +9,7 @@ mod tests;
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use multigres_crds::v1alpha1::{
     Backup, Container, DatabaseImages, DatabaseRole, GatewayService, GatewayTls, ImportFrom,
-    LocalObjectReference, NetworkPolicySettings, Observability, Placement, PodObservability,
+    LocalObjectReference, NetworkPolicySettings, Observability, Placement, PodObservability, PrimaryService,
     ResolvedContainer, ResourceRequirements, RestoreFrom, S3Backup, SecretKeyReference, StringMap,
     TopologyTls, Unit, VolumeClaimTemplate,
 };
@@ -106,6 +106,8 @@ blocks! {
     placement: Placement(Placement),
     /// The Service of a gateway.
     service: Service(GatewayService),
+    /// The Service of a primary.
+    primary_service: PrimaryService(PrimaryService),
     /// The name of another object.
     name: Name(str),
     /// A key of a Secret.
@@ -253,6 +255,7 @@ fn databases<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
                 service_fields(&path.field("service"), service, visit);
             }
         }
+        primary_service(&path, spec.primary_service.as_deref(), visit);
         backups(&path, spec.backup.as_ref(), visit);
         restore(&path, spec.restore_from.as_deref(), visit);
         import(&path, spec.import_from.as_deref(), visit);
@@ -378,6 +381,18 @@ pub(super) fn gateway_service<'a>(path: &Path<'_>, service: &'a GatewayService, 
 }
 
 fn service_fields<'a>(path: &Path<'_>, service: &'a GatewayService, visit: Visit<'_, 'a>) {
+    visit(&path.field("annotations"), Field::Annotations(&service.annotations));
+    visit(&path.field("loadBalancerSourceRanges"), Field::Ranges(&service.load_balancer_source_ranges));
+}
+
+pub(super) fn primary_service<'a>(
+    path: &Path<'_>,
+    service: Option<&'a PrimaryService>,
+    visit: Visit<'_, 'a>,
+) {
+    let Some(service) = service else { return };
+    let path = path.field("primaryService");
+    visit(&path, Field::PrimaryService(service));
     visit(&path.field("annotations"), Field::Annotations(&service.annotations));
     visit(&path.field("loadBalancerSourceRanges"), Field::Ranges(&service.load_balancer_source_ranges));
 }

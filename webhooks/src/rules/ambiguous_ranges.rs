@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use multigres_crds::range::{ANNOTATION, Range};
-use multigres_crds::v1alpha1::GatewayService;
+use multigres_crds::v1alpha1::{GatewayService, PrimaryService};
 
 use crate::document::path::Path;
 use crate::engine::findings::Reporter;
@@ -11,7 +11,7 @@ use crate::engine::rule::rule;
 rule!(
     /// A range such as 10.1.2.3/8 means the whole network 10.0.0.0/8, not one address. Services and NetworkPolicies
     /// get the network, because Kubernetes accepts no other form from 1.36 on.
-    W32 = { service: of_service, peers: of_peers }
+    W32 = { service: of_service, primary_service: of_primary, peers: of_peers }
 );
 
 fn of_service(path: &Path<'_>, service: &GatewayService, report: &mut Reporter<'_>) {
@@ -21,6 +21,10 @@ fn of_service(path: &Path<'_>, service: &GatewayService, report: &mut Reporter<'
     for text in service.annotations.get(ANNOTATION).into_iter().flat_map(|list| list.split(',')) {
         check(&path.field("annotations").key(ANNOTATION), text, report);
     }
+}
+
+fn of_primary(path: &Path<'_>, service: &PrimaryService, report: &mut Reporter<'_>) {
+    of_service(path, &service.exposure(), report);
 }
 
 fn of_peers(path: &Path<'_>, peers: &[NetworkPolicyPeer], report: &mut Reporter<'_>) {

@@ -1,6 +1,7 @@
 //! Warns about limits of roles that the poolers do not know.
 
-use multigres_crds::resolve::{MAX_CONNECTIONS, OTHER_CONNECTIONS};
+use multigres_crds::resolve::{MAX_CONNECTIONS, connection, is_direct, pooled_connections};
+use multigres_crds::v1alpha1::Connection;
 
 use crate::document::path::FieldPath;
 use crate::engine::findings::Reporter;
@@ -8,17 +9,18 @@ use crate::engine::rule::{ClusterContext, rule};
 use crate::report::quote;
 
 rule!(
-    /// A pooler opens up to `max_connections` minus ten connections for a busy role, whatever its `connectionLimit`. PostgreSQL refuses those above the limit, so sessions fail instead of waiting.
+    /// A pooler opens its whole share of `max_connections` for a busy role with `connection: Gateway`, whatever its `connectionLimit`. PostgreSQL refuses those above the limit, so sessions fail instead of waiting.
     L05 = cluster: low_limits
 );
 
 fn low_limits(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    let cluster = cx.new.spec();
     cx.new.each_database(|path, database| {
         let (list, spec) = (path.field("spec.roles"), &database.template.spec);
         for (index, role) in spec.roles.iter().enumerate() {
             let Some(limit) = role.connection_limit else { continue };
-            let pool = MAX_CONNECTIONS.of(cx.new.spec(), spec).saturating_sub(OTHER_CONNECTIONS);
-            if limit < pool {
+            let pool = pooled_connections(MAX_CONNECTIONS.of(cluster, spec), is_direct(cluster, spec));
+            if limit < pool && role.connection.or(connection(cluster, spec)) != Some(Connection::Direct) {
                 let message = format!(
                     "role {}: sessions fail above connectionLimit {limit} instead of waiting; use at least {pool}",
                     quote(&role.name)

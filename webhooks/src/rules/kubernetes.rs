@@ -38,6 +38,7 @@ rule!(
         resources: resources::check,
         ranges: ranges::check,
         service: annotations::of_service,
+        primary_service: annotations::of_primary,
         pull_secrets: check_pull_secrets,
         peers: peers::check,
         interval: check_interval,
@@ -50,7 +51,7 @@ rule!(
 
 fn of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     annotations::of_pods(&cx.new, report);
-    annotations::of_units(&cx.new, report);
+    annotations::of_databases(&cx.new, report);
     nodes::of_cluster(cx, report);
     apart::of_cluster(cx, report);
     sizes::of_cluster(cx, report);

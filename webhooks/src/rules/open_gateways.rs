@@ -1,4 +1,4 @@
-//! Warns about gateways to which anyone can connect.
+//! Warns about gateways and primaries to which anyone can connect.
 
 use std::collections::BTreeMap;
 
@@ -26,9 +26,7 @@ rule!(
 );
 
 fn open_gateways(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    if !section_is_managed(cx.new.spec(), ChildKind::MultiCell) {
-        return;
-    }
+    let is_managed = |kind| section_is_managed(cx.new.spec(), kind);
     // For each problem, the cells and databases that have it, each with the field of its ranges if it has one.
     let mut found: [BTreeMap<String, Option<FieldPath>>; 3] = Default::default();
     let mut check = |name: &dyn Fn() -> String,
@@ -45,25 +43,40 @@ fn open_gateways(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             _ => return,
         };
         let has_field = !service.load_balancer_source_ranges.is_empty();
-        let field = path.field("service.loadBalancerSourceRanges");
+        let field = path.field("loadBalancerSourceRanges");
         found[problem].insert(name(), has_field.then(|| FieldPath::from(&field)));
     };
     cx.new.each_cell(|path, cell| {
         let path = path.field("spec.multiGateway");
-        if !cx.new.knows(&path) {
+        if !is_managed(ChildKind::MultiCell) || !cx.new.knows(&path) {
             return;
         }
         let (gateway, default) = (cell.spec.multi_gateway.as_ref(), GatewayService::default());
         let service = gateway.and_then(|gateway| gateway.service.as_ref()).unwrap_or(&default);
         let encrypted = gateway.is_some_and(|gateway| gateway.tls.is_some());
-        check(&|| quote(&cell.name), &path, service, encrypted);
+        check(&|| quote(&cell.name), &path.field("service"), service, encrypted);
         cx.new.each_database(|path, database| {
             let (spec, path) = (&database.template.spec, path.field("spec.gateway"));
             if spec.gateway.is_some() && cx.new.has_units(database) && cx.new.knows(&path) {
                 let service = resolve::gateway(cx.new.spec(), Some(cell), Some(spec)).service;
-                check(&|| format!("database {}", quote(&database.template.name)), &path, &service, encrypted);
+                let name = || format!("database {}", quote(&database.template.name));
+                check(&name, &path.field("service"), &service, encrypted);
             }
         });
+    });
+    cx.new.each_database(|path, database| {
+        let (spec, path) = (&database.template.spec, path.field("spec.primaryService"));
+        if let Some(service) = &spec.primary_service
+            && is_managed(ChildKind::MultiShard)
+            && resolve::is_direct(cx.new.spec(), spec)
+            && cx.new.knows(&path)
+        {
+            // With the operator's certificate, clients may still connect without TLS.
+            let encrypted =
+                database.groups.iter().all(|group| resolve::direct_tls(cx.new.spec(), group).is_some());
+            let name = || format!("the primary of {}", quote(&database.template.name));
+            check(&name, &path, &service.exposure(), encrypted);
+        }
     });
     for (places, problem) in found.iter().zip(PROBLEMS).filter(|(places, _)| !places.is_empty()) {
         let message =

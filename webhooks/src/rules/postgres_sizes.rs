@@ -24,7 +24,7 @@ const VACUUMS: f64 = 3.0;
 const LOCK: f64 = 350.0 / 1_048_576.0;
 /// Up to this number of connections, the advice is to lower their memory, not their number. Automatic sizing allows
 /// as many.
-const USUAL_CONNECTIONS: f64 = 100.0;
+const USUAL_CONNECTIONS: f64 = 200.0;
 /// Usual maximum of the WAL with the parameters of Multigres, in mebibytes: `max_wal_size` and `wal_keep_size`.
 const UNSIZED_LOG: f64 = 4096.0 + 1000.0;
 /// A mebibyte in billionths of a byte, in which quantities are counted.

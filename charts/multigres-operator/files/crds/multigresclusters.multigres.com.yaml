@@ -1770,6 +1770,15 @@ spec:
                       shrink. Default: 10Gi. A new cluster gets more if its largest data volume and its retention need it.
                     nullable: true
                     x-kubernetes-int-or-string: true
+                  connection:
+                    description: |-
+                      `Direct`: connection Secrets lead to PostgreSQL itself. `Gateway`: they lead to a gateway, which pools sessions,
+                      but can give wrong results; see docs/clients.md. A new cluster gets `Direct` from `workloadRevision` 7 on. When
+                      absent: `Gateway`.
+                    enum:
+                    - Direct
+                    - Gateway
+                    type: string
                   defaultDatabase:
                     description: |-
                       The database that the gateways of the cells serve, if its table group `default` has one shard. Every other
@@ -2045,8 +2054,17 @@ spec:
                                   nullable: true
                                   type: array
                               type: object
+                            connection:
+                              description: |-
+                                The server to which the connection Secrets and the shard map of this database lead. Default: `Gateway` if
+                                `directAccess.enabled` is false, and otherwise `databases.connection`.
+                              enum:
+                              - Direct
+                              - Gateway
+                              nullable: true
+                              type: string
                             directAccess:
-                              description: Connections to PostgreSQL itself, for dumps, replication and bulk loads.
+                              description: "Connections to PostgreSQL itself for a database with `connection: Gateway`: for dumps, replication and bulk loads."
                               nullable: true
                               properties:
                                 enabled:
@@ -3810,6 +3828,31 @@ spec:
                                   maxItems: 20
                                   type: array
                               type: object
+                            primaryService:
+                              description: "The Service that leads to the primary of each shard. It exists if the database or a role has `connection: Direct`."
+                              nullable: true
+                              properties:
+                                annotations:
+                                  additionalProperties:
+                                    type: string
+                                  description: Annotations of the Service, for the cloud's load balancer.
+                                  maxProperties: 64
+                                  type: object
+                                loadBalancerSourceRanges:
+                                  description: CIDR ranges from which the load balancer accepts connections.
+                                  items:
+                                    type: string
+                                  maxItems: 64
+                                  type: array
+                                type:
+                                  description: "Type of the Service. Default: `ClusterIP`."
+                                  enum:
+                                  - ClusterIP
+                                  - NodePort
+                                  - LoadBalancer
+                                  nullable: true
+                                  type: string
+                              type: object
                             replaceLostInstances:
                               description: |-
                                 Deletes the data volume of an instance that can no longer follow the primary, and restores a new one from
@@ -3962,6 +4005,13 @@ spec:
                                     - owner
                                     - readWrite
                                     - readOnly
+                                    type: string
+                                  connection:
+                                    description: "The server to which the connection Secret of this role leads. Default: that of the database."
+                                    enum:
+                                    - Direct
+                                    - Gateway
+                                    nullable: true
                                     type: string
                                   connectionLimit:
                                     description: |-
@@ -6703,7 +6753,7 @@ spec:
                         description: The address of a shard for clients.
                         properties:
                           host:
-                            description: DNS name of the shard's gateway.
+                            description: DNS name of the shard's primary or of its gateway, according to `connection`.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -6713,7 +6763,7 @@ spec:
                             minLength: 1
                             type: string
                           port:
-                            description: Port of the shard's gateway.
+                            description: Port of that host.
                             format: int32
                             maximum: 65535.0
                             minimum: 1.0

@@ -243,6 +243,13 @@ spec:
                 x-kubernetes-validations:
                 - message: cluster cannot be changed
                   rule: self == oldSelf
+              connection:
+                description: "The server to which the connection Secrets lead, unless a role names another. Default: `Gateway`."
+                enum:
+                - Direct
+                - Gateway
+                nullable: true
+                type: string
               database:
                 description: Name of the database.
                 maxLength: 63
@@ -319,6 +326,13 @@ spec:
                           - readWrite
                           - readOnly
                           type: string
+                        connection:
+                          description: "The server to which the connection Secret of this role leads. Default: that of the database."
+                          enum:
+                          - Direct
+                          - Gateway
+                          nullable: true
+                          type: string
                         connectionLimit:
                           description: |-
                             Maximum number of connections to each PostgreSQL. Poolers share them among all clients of the role. Default:
@@ -367,7 +381,7 @@ spec:
                       description: The address of a shard for clients.
                       properties:
                         host:
-                          description: DNS name of the shard's gateway.
+                          description: DNS name of the shard's primary or of its gateway, according to `connection`.
                           maxLength: 253
                           minLength: 1
                           type: string
@@ -377,7 +391,7 @@ spec:
                           minLength: 1
                           type: string
                         port:
-                          description: Port of the shard's gateway.
+                          description: Port of that host.
                           format: int32
                           maximum: 65535.0
                           minimum: 1.0
@@ -1650,6 +1664,31 @@ spec:
                       type: string
                     maxItems: 20
                     type: array
+                type: object
+              primaryService:
+                description: "The Service that leads to the primary. It also exists if the shard or a role has `connection: Direct`."
+                nullable: true
+                properties:
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: Annotations of the Service, for the cloud's load balancer.
+                    maxProperties: 64
+                    type: object
+                  loadBalancerSourceRanges:
+                    description: CIDR ranges from which the load balancer accepts connections.
+                    items:
+                      type: string
+                    maxItems: 64
+                    type: array
+                  type:
+                    description: "Type of the Service. Default: `ClusterIP`."
+                    enum:
+                    - ClusterIP
+                    - NodePort
+                    - LoadBalancer
+                    nullable: true
+                    type: string
                 type: object
               replaceLostInstances:
                 description: |-

@@ -84,7 +84,7 @@ fn healthy() -> Objects {
         "cells": { "a": { "gatewayAvailable": "True" } },
         "databases": { "app": {
             "desiredInstances": 3, "readyInstances": 3, "servingWrites": "True", "initialized": "True",
-            "backup": backup, "shards": [shards[0].spec.address()],
+            "backup": backup, "shards": [shards[0].address()],
         } },
     });
     cluster.status = Some(serde_json::from_value(status).unwrap());

@@ -207,7 +207,7 @@ fn shard(objects: &Objects, shard: &MultiShard) -> ShardState {
         table_group: table_group.clone(),
         shard: range.clone(),
         serving_writes: shard.status.as_ref().map(|status| status.serving_writes).unwrap_or_default(),
-        address: shard.spec.address(),
+        address: shard.address(),
         instances: found,
         copies: shard.status.as_ref().map(|status| status.copies.clone()).unwrap_or_default(),
         import: shard

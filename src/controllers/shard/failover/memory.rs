@@ -53,6 +53,11 @@ impl Failovers {
         Self { leaders, under_way, hurried, primaries: PerObject::new(memories, "primaries"), shards }
     }
 
+    /// True if the shard with this uid has a failover in progress.
+    pub fn is_under_way(&self, shard: &str) -> bool {
+        self.under_way.get(shard).is_some()
+    }
+
     /// Stores the primary of a shard. Returns the former one if it was another pod. `recorded` is the primary in
     /// the status, which counts only before the first observation by this process.
     pub(super) fn former_primary(

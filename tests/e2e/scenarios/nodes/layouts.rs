@@ -10,11 +10,12 @@ use serde_json::json;
 use testbed::pki::Authority;
 use testbed::{Image, NodeOptions};
 
-use super::WORKERS;
 use super::faults::worker_of;
+use super::{CLIENTS, WORKERS};
 use crate::bench::Bench;
 use crate::buckets::serve_buckets;
 use crate::cluster::{Cluster, Manifest, POSTGRES, create_namespace};
+use crate::connection::Connection;
 use crate::history::Clients;
 use crate::journal::Gateway;
 use crate::scenarios::renewal::store;
@@ -154,13 +155,15 @@ async fn online(
         seen.pods.iter().map(|pod| worker_of(&bench.node, pod)).collect::<anyhow::Result<BTreeSet<_>>>()?;
     ensure!(used.len() == forecast.workers, "the instances run on the workers {used:?}");
 
-    let service = SocketAddr::new(bench.node.service_address(NAMESPACE, SERVICE).await?, POSTGRES);
-    let gateways = bench
-        .node
-        .workers_mut()
-        .iter_mut()
-        .map(|worker| Ok(cluster.journal.gateway().at(worker.forward(service)?)));
-    let clients = Clients::start(gateways.collect::<anyhow::Result<_>>()?).await?;
-    clients.until_steady(&WORKERS).await?;
+    let primary = Connection::made(cluster.client(), &cluster.manifest).await?.own_service();
+    let mut logins = Vec::new();
+    for service in [SERVICE, &primary] {
+        let service = SocketAddr::new(bench.node.service_address(NAMESPACE, service).await?, POSTGRES);
+        for worker in bench.node.workers_mut() {
+            logins.push(cluster.journal.gateway().at(worker.forward(service)?));
+        }
+    }
+    let clients = Clients::start(logins).await?;
+    clients.until_steady(&CLIENTS).await?;
     Ok((cluster, clients))
 }

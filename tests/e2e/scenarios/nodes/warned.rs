@@ -8,7 +8,7 @@ use kube::ResourceExt;
 use testbed::NodeFault;
 
 use super::faults::{make_primary, worker_of, worker_of_primary};
-use super::{WORKERS, layouts};
+use super::{CLIENTS, layouts};
 use crate::bench::Bench;
 use crate::cluster::{Cluster, Seen};
 use crate::history::Clients;
@@ -29,7 +29,7 @@ pub async fn the_only_orchestrator_dies_with_the_primary(bench: &mut Bench) -> a
     let neighbor = seen.pods.iter().find(|pod| worker_of(&bench.node, pod).is_ok_and(|own| own == worker));
     make_primary(&cluster, &neighbor.context("no instance shares its node")?.name_any()).await?;
     cluster.settled().await?;
-    clients.until_steady(&WORKERS).await?;
+    clients.until_steady(&CLIENTS).await?;
     stops_with(bench, &cluster, &clients, worker).await
 }
 
@@ -48,7 +48,7 @@ pub async fn the_quick_start_depends_on_its_node(bench: &mut Bench) -> anyhow::R
     let advice = advice(&seen).context("it was there")?;
     bench.report.note(&advice);
     ensure!(!advice.contains("claim"), "the status suggests deleting a volume");
-    clients.until_steady(&WORKERS).await?;
+    clients.until_steady(&CLIENTS).await?;
     cluster.show(&["uncordon", &worker]).await?;
     cluster.ready().await?;
     stops_with(bench, &cluster, &clients, shared).await
@@ -63,11 +63,11 @@ async fn stops_with(
     let began = Instant::now();
     bench.node.fail(worker, NodeFault::Killed).await?;
     tokio::time::sleep(DOWN).await;
-    let pause = clients.longest_pause(&WORKERS, began);
+    let pause = clients.longest_pause(&CLIENTS, began);
     ensure!(pause >= DOWN * 9 / 10, "admission warns in vain: writes returned after {pause:?}");
     ensure!(!cluster.see().await?.is("Ready", "True"), "the status says Ready");
     bench.node.bring_back(worker).await?;
-    clients.until_steady(&WORKERS).await?;
+    clients.until_steady(&CLIENTS).await?;
     cluster.ready().await?;
     // Replicas of the operator end with their node.
     bench.exits.excuse();

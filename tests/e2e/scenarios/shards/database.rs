@@ -125,7 +125,7 @@ impl<'b> Database<'b> {
         .await
     }
 
-    /// Starts the pod for clients. It has the URI of each shard, further variables as name, Secret and key, and a
+    /// Starts the pod for clients. It has the URIs of each shard, further variables as name, Secret and key, and a
     /// ConfigMap at `/etc/shards`.
     pub async fn start_client(
         &self,
@@ -134,7 +134,10 @@ impl<'b> Database<'b> {
     ) -> anyhow::Result<()> {
         let variable = |name: &str, secret: &str, key: &str| json!({"name": name, "valueFrom": {"secretKeyRef": {"name": secret, "key": key}}});
         let uris = self.shards.iter().enumerate();
-        let uris = uris.map(|(index, shard)| variable(&format!("URI_{index}"), &shard.secret, "uri"));
+        let uris = uris.flat_map(|(index, shard)| {
+            [("URI", "uri"), ("GATEWAY", "uri_gateway")]
+                .map(|(name, key)| variable(&format!("{name}_{index}"), &shard.secret, key))
+        });
         let further = variables.iter().map(|(name, secret, key)| variable(name, secret, key));
         let env: Vec<Value> = uris.chain(further).collect();
         let mut spec = json!({

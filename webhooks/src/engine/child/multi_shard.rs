@@ -7,8 +7,8 @@ use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, ShardPool, TopologyRe
 use super::{ChildFields, ChildObject, ChildSpec, GLOBAL_TOPOLOGY};
 use crate::document::path::Path;
 use crate::engine::fields::{
-    Field, Visit, VisitPods, backups, claim, gateway_tls, import, resolved_container, restore, roles,
-    secret_key,
+    Field, Visit, VisitPods, backups, claim, gateway_tls, import, primary_service, resolved_container,
+    restore, roles, secret_key,
 };
 use crate::engine::pods::{pods, shard_containers};
 use crate::report::quote;
@@ -65,6 +65,7 @@ impl ChildFields for MultiShardSpec {
         if let Some(record) = &self.database_record {
             roles(&path.field("databaseRecord.roles"), &record.roles, visit);
         }
+        primary_service(&path, self.primary_service.as_deref(), visit);
         if let Some(access) = &self.direct_access {
             gateway_tls(&path.field("directAccess"), access.tls.as_ref(), visit);
         }

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::Toleration;
 use multigres_crds::range::{ANNOTATION as SOURCE_RANGES, Range};
-use multigres_crds::resolve::{claims_an_address, gateway};
-use multigres_crds::v1alpha1::{GatewayService, ServiceType};
+use multigres_crds::resolve::{TableGroupSource, claims_an_address, gateway};
+use multigres_crds::v1alpha1::{GatewayService, PrimaryService, ServiceType, StringMap};
 
 use super::placement::toleration;
 use super::refuse;
@@ -38,24 +38,41 @@ pub(super) fn of_pods<'a>(object: &impl Fields<'a>, report: &mut Reporter<'_>) {
 }
 
 /// Checks the Services that databases ask for. Annotations that they inherit are checked in the cells.
-pub(super) fn of_units(view: &View<'_>, report: &mut Reporter<'_>) {
+pub(super) fn of_databases(view: &View<'_>, report: &mut Reporter<'_>) {
     view.each_database(|path, database| {
-        let (spec, path) = (&database.template.spec, path.field("spec.gateway.service"));
+        let spec = &database.template.spec;
+        if let Some(service) = &spec.primary_service {
+            of_shards(
+                &path.field("spec.primaryService"),
+                &service.annotations,
+                database.groups.iter(),
+                report,
+            );
+        }
+        let path = path.field("spec.gateway.service");
         if spec.gateway.is_none() || !view.knows(&path.field("type")) {
             return;
         }
         let service = gateway(view.spec(), None, Some(spec)).service;
         of_service(&path, &service, report);
         let groups = database.groups.iter().filter(|group| view.are_units(database, group));
-        let has_several = groups.map(|group| i64::from(group.shards)).sum::<i64>() > 1;
-        for (key, value) in
-            service.annotations.iter().filter(|(key, _)| has_several && claims_an_address(key))
-        {
-            let problem =
-                "would be the address of several shards, so writes could reach the wrong one; remove it";
-            refuse(&path.field("annotations").key(key), value, problem, report);
-        }
+        of_shards(&path, &service.annotations, groups, report);
     });
+}
+
+/// Checks the annotations that a Service of each shard of some table groups gets.
+fn of_shards<'g>(
+    service: &Path<'_>,
+    annotations: &StringMap,
+    groups: impl Iterator<Item = &'g TableGroupSource<'g>>,
+    report: &mut Reporter<'_>,
+) {
+    let has_several = groups.map(|group| i64::from(group.shards)).sum::<i64>() > 1;
+    for (key, value) in annotations.iter().filter(|(key, _)| has_several && claims_an_address(key)) {
+        let problem =
+            "would be the address of several shards, so writes could reach the wrong one; remove it";
+        refuse(&service.field("annotations").key(key), value, problem, report);
+    }
 }
 
 /// Explains why API servers would refuse pods with an annotation.
@@ -110,6 +127,10 @@ fn is_cost(value: &str) -> bool {
 fn is_tolerations(value: &str) -> bool {
     let is_legal = |tolerations: Vec<Toleration>| tolerations.iter().all(|it| toleration(it).is_empty());
     value.is_empty() || serde_json::from_str(value).is_ok_and(is_legal)
+}
+
+pub(super) fn of_primary(path: &Path<'_>, service: &PrimaryService, report: &mut Reporter<'_>) {
+    of_service(path, &service.exposure(), report);
 }
 
 pub(super) fn of_service(path: &Path<'_>, service: &GatewayService, report: &mut Reporter<'_>) {

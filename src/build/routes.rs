@@ -1,0 +1,34 @@
+//! The Services through which direct clients reach the primary and the standbys of a shard.
+
+use k8s_openapi::api::core::v1::Service;
+use multigres_crds::kind::StoredObject;
+use multigres_crds::labels::{self, Labels};
+use multigres_crds::v1alpha1::MultiShard;
+
+use super::Manifest;
+use super::object::{POD_NAME, exposed, metadata, service, service_port, with_not_ready_pods};
+use super::ports::POSTGRES;
+
+/// Stands for the pod while the Service of the primary leads to none. The name of an instance ends with a number.
+pub const NO_POD: &str = "none";
+
+/// The Service of the primary. It selects a name, so that one write moves it, and it never leads to two pods. It ignores
+/// readiness, which follows a promotion only after seconds, and also depends on the exporter.
+pub fn primary(shard: &MultiShard, pod: Option<&str>) -> Manifest {
+    let pod = pod.unwrap_or(NO_POD);
+    let mut service = with_not_ready_pods(selecting(shard, shard.spec.names().primary(), POD_NAME, pod));
+    service.metadata.labels.get_or_insert_default().insert(labels::PRIMARY.to_owned(), pod.to_owned());
+    Manifest::new(&exposed(service, &shard.spec.primary_service.clone().unwrap_or_default().exposure()))
+}
+
+/// The Service of the standbys.
+pub fn standbys(shard: &MultiShard) -> Manifest {
+    Manifest::new(&selecting(shard, shard.spec.names().standbys(), labels::SERVES_READS, "true"))
+}
+
+/// A Service for the instances that have a label.
+fn selecting(shard: &MultiShard, name: String, key: &str, value: &str) -> Service {
+    let labels = Labels::of_shard(&shard.spec.names());
+    let metadata = metadata(name, shard.namespace_str(), labels.object());
+    service(metadata, labels.with(key, value).selector(), vec![service_port("postgres", POSTGRES, POSTGRES)])
+}

@@ -1,0 +1,88 @@
+use serde_json::{Value, from_value, json};
+
+use super::*;
+
+/// The Secrets of the role `app` and of the superuser, in a shard with these changes of its spec.
+fn secrets(changes: &Value, password: Option<&str>) -> (Keys, Keys) {
+    let cluster = serde_saphyr::from_str(include_str!("../../../../tests/samples/two-cells.yaml")).unwrap();
+    let mut shard = json!(multigres_crds::resolve::shards(&cluster).next().unwrap());
+    shard["metadata"]["namespace"] = json!("ns");
+    let short = json!({"cluster": "c", "database": "orders", "databaseRecord": {"host": "h.ns.svc"}});
+    json_patch::merge(&mut shard["spec"], &short);
+    json_patch::merge(&mut shard["spec"], changes);
+    let shard: MultiShard = from_value(shard).unwrap();
+    let record = shard.spec.database_record.as_ref().unwrap();
+    let login = |role| Login { shard: &shard, record, role, password, authority: Some("PEM") };
+    (login("app").of_role(), login("postgres").of_superuser())
+}
+
+#[test]
+fn the_jdbc_uri_of_a_gateway_selects_the_simple_protocol_from_revision_6_on() {
+    for (revision, end) in [(5, "&sslmode=prefer"), (6, "&sslmode=prefer&preferQueryMode=simple")] {
+        let (role, _) = secrets(&json!({"pods": {"workloadRevision": revision}}), None);
+        assert!(role["jdbcUri"].ends_with(end), "{revision}");
+    }
+}
+
+#[test]
+fn connection_secrets_contain_valid_connection_strings() {
+    let (role, superuser) = secrets(&json!({"databaseRecord": {"tls": true}}), Some(r"p@s:s\w/"));
+    for (key, expected) in [
+        ("uri", "postgresql://app:p%40s%3As%5Cw%2F@h.ns.svc:5432/orders?sslmode=require"),
+        (
+            "jdbcUri",
+            "jdbc:postgresql://h.ns.svc:5432/orders?user=app&password=p%40s%3As%5Cw%2F&sslmode=require",
+        ),
+        ("pgpass", "h.ns.svc:5432:orders:app:p@s\\:s\\\\w/\n"),
+        ("password", r"p@s:s\w/"),
+        ("sslmode", "require"),
+    ] {
+        assert_eq!(role[key], expected, "{key}");
+    }
+    assert!(!role.contains_key("uri_ro"));
+    assert_eq!(
+        superuser["uri"],
+        "postgresql://postgres:p%40s%3As%5Cw%2F@h.ns.svc:5432/orders?sslmode=require"
+    );
+
+    let (role, superuser) = secrets(&json!({"databaseRecord": {"readsPort": 5433}}), None);
+    assert_eq!(role["uri"], "postgresql://app@h.ns.svc:5432/orders?sslmode=prefer");
+    assert_eq!(role["uri_ro"], "postgresql://app@h.ns.svc:5433/orders?sslmode=prefer");
+    assert_eq!(role["jdbcUri"], "jdbc:postgresql://h.ns.svc:5432/orders?user=app&sslmode=prefer");
+    assert!(!role.contains_key("password") && !role.contains_key("pgpass"));
+    assert_eq!(superuser["uri"], "postgresql://postgres@h.ns.svc:5432/orders?sslmode=prefer");
+    assert_eq!(superuser["uri_ro"], "postgresql://postgres@h.ns.svc:5433/orders?sslmode=prefer");
+}
+
+#[test]
+fn a_direct_secret_leads_to_the_services_and_also_names_the_gateway() {
+    let spec = json!({"connection": "Direct", "pods": {"workloadRevision": 7}, "databaseRecord": {"readsPort": 5433}});
+    let (role, superuser) = secrets(&spec, None);
+    for (key, expected) in [
+        ("host", "c-orders-default-0-inf-primary.ns.svc"),
+        ("uri", "postgresql://app@c-orders-default-0-inf-primary.ns.svc:5432/orders"),
+        ("uri_ro", "postgresql://app@c-orders-default-0-inf-standbys.ns.svc:5432/orders"),
+        ("jdbcUri", "jdbc:postgresql://c-orders-default-0-inf-primary.ns.svc:5432/orders?user=app"),
+        ("sslmode", "require"),
+        ("ca.crt", "PEM"),
+        ("uri_gateway", "postgresql://app@h.ns.svc:5432/orders"),
+        ("uri_ro_gateway", "postgresql://app@h.ns.svc:5433/orders"),
+        ("jdbcUriGateway", "jdbc:postgresql://h.ns.svc:5432/orders?user=app&preferQueryMode=simple"),
+    ] {
+        assert_eq!(role[key], expected, "{key}");
+    }
+    assert!(role["uri_direct"].ends_with("/orders?target_session_attrs=primary"), "{role:?}");
+    assert_eq!((&superuser["host"], &superuser["ca.crt"]), (&role["host"], &role["ca.crt"]));
+}
+
+#[test]
+fn a_stored_secret_keeps_its_values_in_revision_7_and_beside_a_direct_role() {
+    let of = |revision: i32, roles: Value| {
+        let spec = json!({"directAccess": {}, "pods": {"workloadRevision": revision}, "databaseRecord": {"roles": roles}});
+        secrets(&spec, Some("secret"))
+    };
+    let stored = of(6, json!([]));
+    assert!(stored.0["uri_direct"].ends_with("/orders?sslmode=prefer&target_session_attrs=read-write"));
+    assert!(stored.0["jdbcUriDirect"].ends_with("=secret&sslmode=prefer&targetServerType=primary"));
+    assert_eq!(of(7, json!([{"name": "other", "access": "owner", "connection": "Direct"}])), stored);
+}

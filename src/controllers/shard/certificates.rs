@@ -1,0 +1,73 @@
+//! The certificates of a shard's instances: one with which their pgBackRest processes authenticate each other, and one
+//! for direct clients. They are renewed long before they expire, and the instances load new ones without a restart.
+
+use multigres_certs::{Peers, SecretData};
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Reason;
+
+use crate::apply::{Outcome, OwnerReference};
+use crate::build::{direct, pgbackrest, secrets as manifests};
+use crate::controllers::child::certificates::{check_clock, data, interval};
+use crate::controllers::child::secrets;
+use crate::controllers::context::Context;
+use crate::observe::ObjectKey;
+use crate::status::Trouble;
+
+/// Ensures that the instances of a shard have valid certificates. Pods that need one wait for it.
+pub async fn ensure(shard: &MultiShard, cx: &Context) -> Vec<Trouble> {
+    let (names, mut troubles) = (shard.spec.names(), Vec::new());
+    if shard.spec.is_backed_up_by_standbys() {
+        let peers = pgbackrest::peers(shard.namespace_str(), &cx.environment);
+        let note = |data: &SecretData| {
+            cx.shards.facts.update(shard.uid_str(), |facts| facts.certificate_expires(peers.expiry(data)));
+        };
+        troubles.extend(renew(shard, cx, names.pgbackrest(), &peers, note).await.err());
+    }
+    if shard.spec.has_issued_certificate() {
+        let note = |data: &SecretData| {
+            let authority = data.get("ca.crt").and_then(|pem| String::from_utf8(pem.clone()).ok());
+            cx.shards.with(shard, |known| known.authority = authority);
+        };
+        let peers = direct::peers(shard, &cx.environment);
+        troubles.extend(renew(shard, cx, names.server_tls(), &peers, note).await.err());
+    }
+    troubles
+}
+
+/// True if connection Secrets must not be written now, because they would lose their `ca.crt`.
+pub fn lacks_authority(shard: &MultiShard, cx: &Context) -> bool {
+    shard.spec.has_issued_certificate() && cx.shards.authority(shard).is_none()
+}
+
+/// Checks the Secret with a name if that is due. `note` gets each content that the API server is known to have.
+async fn renew(
+    shard: &MultiShard,
+    cx: &Context,
+    name: String,
+    peers: &Peers,
+    note: impl Fn(&SecretData),
+) -> Result<(), Trouble> {
+    let (owner, now) = (OwnerReference::to(shard), cx.clock.moment());
+    let checked = cx.shards.with(shard, |known| known.certificates_checked.get(&name).copied());
+    if !now.is_due(checked, interval(cx, &owner, &ObjectKey::new("Secret", shard.namespace_str(), &name))) {
+        return Ok(());
+    }
+    let is_new = checked.is_none() && !shard.is_initialized() && !secrets::may_exist(shard, cx, &name);
+    let stored = if is_new { None } else { secrets::read(shard, cx, &name).await? };
+    let data = stored.map(data).unwrap_or_default();
+    note(&data);
+    check_clock(cx)?;
+    let renewed = peers
+        .renew(&data, cx.clock.now().0.into())
+        .map_err(|error| Trouble::passing(Reason::SecretUnavailable, format!("Secret {name}: {error}")))?;
+    let data = renewed.unwrap_or(data);
+    // Apply the Secret even if the certificates are valid, because it may have lost its labels or its owner.
+    let manifest = manifests::certificates(shard, name.clone(), data.clone());
+    if secrets::apply(cx, &owner, &manifest).await?.outcome != Outcome::Unchanged {
+        tracing::info!(secret = name, "wrote the certificates of a shard's instances");
+    }
+    note(&data);
+    cx.shards.with(shard, |known| known.certificates_checked.insert(name, now));
+    Ok(())
+}

@@ -1,0 +1,173 @@
+//! Moves the Services of direct clients to the primary and to the standbys.
+//!
+//! They also move while a shard is paused, because its clients would otherwise not survive a failover.
+
+use std::collections::BTreeSet;
+use std::mem;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use multigres_crds::kind::StoredObject;
+use multigres_crds::labels;
+use multigres_crds::v1alpha1::{ImportStatus, MultiShard};
+use multigres_planner::Moment;
+use multigres_planner::shard::{PrimaryRoute, ShardState};
+use tokio::time::timeout;
+
+use super::import;
+use super::observe::Seen;
+use crate::apply::ApplyError;
+use crate::build::routes::{self, NO_POD};
+use crate::controllers::child::topology;
+use crate::controllers::child::wanted::Wanted;
+use crate::controllers::context::Context;
+use crate::observe::{ObjectKey, Observed};
+use crate::status::Trouble;
+use crate::topology::{DirectClients, Roles};
+
+/// Longest time for which a handover or a failover waits for the API server. The next pass makes up for a missed move.
+const MOVE: Duration = Duration::from_secs(2);
+/// Time within which all nodes know that a Service has moved.
+const PROPAGATION: Duration = Duration::from_secs(3);
+
+/// Moves both Services according to the snapshot of a pass. They lead nowhere until an import has ended.
+pub async fn follow(
+    shard: &MultiShard,
+    cx: &Context,
+    seen: &Seen,
+    import: Option<&ImportStatus>,
+) -> Option<Trouble> {
+    if !has_clients(shard, import) {
+        return None;
+    }
+    let primary = follow_primary(shard, cx, &seen.state.roles, seen.asked).await;
+    end_stray_sessions(shard, cx, &seen.state.roles).await;
+    primary.and(follow_standbys(shard, cx, &seen.state).await).as_ref().err().map(Trouble::from)
+}
+
+/// Moves the Service of the primary according to roles that were asked for at a moment, without waiting for a pass.
+pub async fn hurry(shard: &MultiShard, cx: &Context, roles: &Roles, asked: Moment) {
+    attempt(shard, follow_primary(shard, cx, roles, asked)).await;
+}
+
+/// The Service of a shard's primary, for a handover.
+pub struct PrimaryService(pub MultiShard, pub Arc<Context>);
+
+#[async_trait]
+impl DirectClients for PrimaryService {
+    async fn lead_to(&self, pod: Option<&str>) {
+        let Self(shard, cx) = self;
+        attempt(shard, move_to(shard, cx, pod)).await;
+    }
+}
+
+/// Makes the wanted Service of the primary lead to its current pod. It is left alone while work in the background may
+/// move it.
+pub fn keep_primary(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
+    let key = key(shard);
+    let Some(at) = wanted.manifests.iter().position(|manifest| manifest.key() == key) else {
+        cx.shards.with(shard, |known| known.primary_route = None);
+        return;
+    };
+    let may_move = cx.shards.hands_over(shard) || cx.shards.failovers.is_under_way(shard.uid_str());
+    if may_move && service(shard, cx).is_some() {
+        wanted.manifests.remove(at);
+        wanted.kept.push(key);
+    } else {
+        wanted.manifests[at] =
+            routes::primary(shard, with_route(shard, cx, |route| route.pod.clone()).as_deref());
+    }
+}
+
+fn has_clients(shard: &MultiShard, import: Option<&ImportStatus>) -> bool {
+    let is_unreported = import.is_none() && shard.spec.import_from.is_some();
+    shard.spec.is_direct() && !is_unreported && !import::is_unfinished(import)
+}
+
+async fn attempt(shard: &MultiShard, moved: impl Future<Output = Result<(), ApplyError>>) {
+    if has_clients(shard, import::recorded(shard)) && !matches!(timeout(MOVE, moved).await, Ok(Ok(()))) {
+        tracing::warn!(service = %key(shard), "the Service of the primary has not moved yet");
+    }
+}
+
+async fn follow_primary(
+    shard: &MultiShard,
+    cx: &Context,
+    roles: &Roles,
+    asked: Moment,
+) -> Result<(), ApplyError> {
+    let hands_over = cx.shards.hands_over(shard);
+    let (next, before) =
+        with_route(shard, cx, |route| (route.after(roles, asked, hands_over), route.pod.clone()));
+    if next.pod != before {
+        move_to(shard, cx, next.pod.as_deref()).await?;
+    }
+    with_route(shard, cx, |route| route.term = next.term);
+    Ok(())
+}
+
+async fn move_to(shard: &MultiShard, cx: &Context, pod: Option<&str>) -> Result<(), ApplyError> {
+    // A missing Service is created with its pod.
+    if let Some(service) = service(shard, cx) {
+        cx.applier.select(&routes::primary(shard, pod), &service).await?;
+        tracing::info!(pod = pod.unwrap_or(NO_POD), "moved the Service of the primary");
+    }
+    let now = cx.clock.moment();
+    let former = with_route(shard, cx, |route| {
+        route.moved = Some(now);
+        mem::replace(&mut route.pod, pod.map(str::to_owned))
+    });
+    cx.shards.with(shard, |known| {
+        known.left.extend(former.map(|former| (former, now)));
+        known.left.retain(|left, _| Some(left.as_str()) != pod);
+    });
+    Ok(())
+}
+
+/// Ends the sessions that have reached a former primary through the Service. If it had restarted as a standby by then, the
+/// pools of clients would keep them, and could never write.
+async fn end_stray_sessions(shard: &MultiShard, cx: &Context, roles: &Roles) {
+    for (pod, left) in cx.shards.with(shard, |known| known.left.clone()) {
+        if let Some(age) = cx.clock.moment().since(left).checked_sub(PROPAGATION)
+            && let Some(member) = roles.members.get(&pod).filter(|member| member.streaming)
+            && let Ok(global) = topology::of_shard(shard, cx).await
+            && cx.topology.end_sessions(&global, &(&member.id).into(), age).await.is_ok()
+        {
+            cx.shards.with(shard, |known| known.left.remove(&pod));
+        }
+    }
+}
+
+async fn follow_standbys(shard: &MultiShard, cx: &Context, state: &ShardState) -> Result<(), ApplyError> {
+    let key = |pod: &str| ObjectKey::new("Pod", shard.namespace_str(), pod);
+    let serves = |pod: &String| {
+        cx.objects.get(&key(pod)).is_some_and(|pod| pod.has_label(labels::SERVES_READS, "true"))
+    };
+    let current: BTreeSet<String> = state.pods.iter().map(|pod| pod.name.clone()).filter(serves).collect();
+    let chosen = cx.shards.with(shard, |known| known.read_routes.choose(state, &current));
+    // New ones come first, so that the Service is not empty in between.
+    for pod in chosen.difference(&current).chain(current.difference(&chosen)) {
+        cx.applier.label_pod(&key(pod), labels::SERVES_READS, chosen.contains(pod).then_some("true")).await?;
+    }
+    Ok(())
+}
+
+/// Reads or changes the state of the primary's Service. A new process begins with the pod that the Service names.
+fn with_route<T>(shard: &MultiShard, cx: &Context, change: impl FnOnce(&mut PrimaryRoute) -> T) -> T {
+    let named =
+        service(shard, cx).and_then(|service| service.labels.get(labels::PRIMARY).map(ToString::to_string));
+    let first = PrimaryRoute { pod: named.filter(|pod| pod != NO_POD), ..PrimaryRoute::default() };
+    cx.shards.with(shard, |known| change(known.primary_route.get_or_insert(first)))
+}
+
+/// The Service of the primary, unless another object owns its name.
+fn service(shard: &MultiShard, cx: &Context) -> Option<Observed> {
+    let is_own =
+        |service: &Observed| service.has_labels(&labels::Labels::of_shard(&shard.spec.names()).selector());
+    cx.objects.get(&key(shard)).filter(is_own)
+}
+
+fn key(shard: &MultiShard) -> ObjectKey {
+    ObjectKey::new("Service", shard.namespace_str(), &shard.spec.names().primary())
+}
