@@ -86,7 +86,7 @@ tests_of() {
             EVIDENCE_OF=$1 timed --test "$program" -- --exact "${names[@]}" "${@:2}"
         fi || status=1
     done
-    return $status
+    return "$status"
 }
 
 # The operator's requests in all phases against its permissions, and its logs for readable messages without passwords.
@@ -117,7 +117,7 @@ fi
 if has test-api; then
     phase "tests with PostgreSQL" tests_of postgresql
     phase "other tests with API servers" tests_of api "$waiting"
-    phase "load tests" tests_of load --test-threads=1
+    phase "load tests" tests_of load --test-threads=1 --fail-fast
 fi
 if has test-node; then
     phase "tests of the testbed's nodes" tests_of testbed
