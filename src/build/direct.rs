@@ -10,6 +10,8 @@ use super::ports::POSTGRES;
 use super::{Environment, volume};
 
 const CERTIFICATE: &str = "tls";
+/// Name of the operator's certificate and of its files. `tls.crt` and `tls.key` of its Secret are the authority.
+const ISSUED: &str = "postgresql";
 /// Makes PostgreSQL load a renewed certificate.
 const RELOAD: &str = include_str!("direct/reload.sh");
 
@@ -38,7 +40,7 @@ pub fn peers(shard: &MultiShard, environment: &Environment) -> Peers {
     let dns_names =
         vec![format!("{any}.{}", environment.cluster_domain), any, names.primary(), names.standbys()];
     let timing = Timing { authority: environment.certificates.authority * 10, ..environment.certificates };
-    Peers { name: "postgresql", file: "tls", dns_names, timing }
+    Peers { name: ISSUED, file: ISSUED, dns_names, timing }
 }
 
 /// The directory with the certificate, if PostgreSQL has one. It tells `pg_ctl.sh` if clients must use TLS.
@@ -50,7 +52,7 @@ pub fn certificate_path(shard: &MultiShardSpec) -> Option<&'static str> {
 /// The volume with the certificate, without the private key of the operator's authority.
 pub fn volume(shard: &MultiShardSpec) -> Option<Volume> {
     if shard.has_issued_certificate() {
-        let keys = ["tls.crt", "tls.key"].map(str::to_owned);
+        let keys = ["crt", "key"].map(|ending| format!("{ISSUED}.{ending}"));
         return Some(volume::secret_keys(CERTIFICATE, shard.names().server_tls(), &keys));
     }
     Some(volume::secret(CERTIFICATE, &shard.certificate()?.name))
@@ -64,4 +66,25 @@ pub fn mount(shard: &MultiShardSpec) -> Option<VolumeMount> {
 /// Extends a probe, so that it also loads a renewed certificate. No pod needs a restart for this.
 pub fn reloading(probe: Probe, path: &str) -> Probe {
     with_script_before(probe, "reload-tls", RELOAD, &[path, "/data/certificate-version"])
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::{Duration, SystemTime};
+
+    use multigres_certs::SecretData;
+
+    use super::*;
+
+    #[test]
+    fn the_authority_of_clients_outlasts_years_of_renewals() {
+        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
+        let (peers, now) = (peers(&shard, &Environment::default()), SystemTime::now());
+        let first = peers.renew(&SecretData::new(), now).unwrap().unwrap();
+        assert_eq!(peers.renew(&first, now).unwrap(), None);
+        let later = peers.renew(&first, now + Duration::from_hours(5 * 365 * 24)).unwrap().unwrap();
+        assert_eq!(later["ca.crt"], first["ca.crt"]);
+        assert_ne!(later["postgresql.crt"], first["postgresql.crt"]);
+    }
 }

@@ -50,8 +50,8 @@ if [ "$1" = start ]; then
     done
 
     # These are not among the parameters, because older pods read those too, and would not start without the files.
-    for tls in /etc/multigres/tls /etc/multigres/issued-tls; do
-        [ ! -f "$tls/tls.key" ] || set -- "$@" -o "-c ssl=on -c ssl_cert_file=$tls/tls.crt -c ssl_key_file=$tls/tls.key"
+    for tls in /etc/multigres/tls/tls /etc/multigres/issued-tls/postgresql; do
+        [ ! -f "$tls.key" ] || set -- "$@" -o "-c ssl=on -c ssl_cert_file=$tls.crt -c ssl_key_file=$tls.key"
     done
     # With a user's certificate, other pods must use TLS, as at a gateway. Standbys do whenever it is offered. The exporter
     # connects from the same pod, without it.
