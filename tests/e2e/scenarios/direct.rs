@@ -108,7 +108,16 @@ pub async fn no_session_stays_on_a_former_primary(bench: &mut Bench) -> anyhow::
     let former = seen.primary().context("nobody leads")?;
     let login = login(cluster, node, &secret, &secret.own_service()).await?;
     scale_operator(node, &cluster.report, 0).await?;
-    cluster.show(&["delete", "pod", former]).await?;
+    // The pod must not return before the election.
+    let machine = cluster.kubectl(&["get", "nodes", "-o", "name"]).await?;
+    cluster.show(&["cordon", machine.trim()]).await?;
+    let elected = async {
+        cluster.show(&["delete", "pod", former]).await?;
+        cluster.advance(20).await
+    };
+    let elected = elected.await;
+    cluster.show(&["uncordon", machine.trim()]).await?;
+    elected?;
     let stray = patiently(|| async {
         let session = login.connect().await?;
         session.query_one("select from pg_stat_wal_receiver", &[]).await?;
