@@ -250,7 +250,7 @@ impl Visit<'_> for Expressions<'_> {
             }
             Expr::MethodCall(call) if call.method == "insert" => self.key_of_secret(call.args.first()),
             Expr::Array(keys) if self.module == LOGIN => {
-                keys.elems.iter().for_each(|key| self.key_of_secret(Some(key)))
+                keys.elems.iter().for_each(|key| self.key_of_secret(Some(key)));
             }
             Expr::Tuple(pair) => self.key_of_secret(pair.elems.first()),
             Expr::Lit(_) => self.literal(&self.value(expression).unwrap_or_default()),
