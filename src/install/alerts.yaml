@@ -59,16 +59,16 @@
 - name: MultigresNotAvailable
   severity: warning
   expr: |-
-    max by (namespace, cluster) (multigres_operator_cluster_condition{type="Available", status!="True"})
+    max by (namespace, cluster) (multigres_operator_cluster_condition{type="Available", reason!="Available"})
       unless on (namespace, cluster) multigres_operator_cluster_condition{type="Progressing", reason="Restoring"}
   for: 10m
   summary: A part of cluster "NAMESPACE/CLUSTER" has not been available for ten minutes
   command: kubectl --namespace NAMESPACE describe multigrescluster CLUSTER
-  risk: The condition `Available` names the part. Further alerts tell if clients are affected.
+  risk: The condition `Available` names the part. If it is `True`, clients are still served.
   remedy: |-
     Describe the pods of this part. `Unknown` means that the operator cannot observe it
     ([status.md](status.md#conditions)).
-  over: The condition `Available` of the cluster is `True`.
+  over: The condition `Available` of the cluster has the reason `Available`.
 
 - name: MultigresOneCopyLeft
   severity: critical

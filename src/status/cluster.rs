@@ -1,5 +1,6 @@
 //! Computes the status of a cluster from that of its children.
 
+mod availability;
 mod conditions;
 #[cfg(test)]
 mod tests;
@@ -12,7 +13,7 @@ use multigres_crds::resolve::{Children, image_tag};
 use multigres_crds::v1alpha1::*;
 use multigres_crds::with_child_type;
 
-use self::conditions::{availability, cluster_conditions};
+use self::conditions::cluster_conditions;
 use super::backups::over_all;
 use super::conditions::{ConditionState, Trouble};
 
@@ -89,9 +90,9 @@ pub fn cluster_status(view: &ClusterView) -> (MultigresClusterStatus, Vec<Condit
         service_name: admin.status.as_ref().map(|status| status.service_name.clone()).unwrap_or_default(),
     });
     let orchestrator = orchestrator(&view.children);
-    let available = availability(view, etcd, &cells, &databases, admin.as_ref());
+    let parts = availability::parts(view, etcd, &cells, &databases, admin.as_ref());
     let children = view.child_states();
-    let conditions = cluster_conditions(view, &children, available);
+    let conditions = cluster_conditions(view, &children, &parts);
     let status = MultigresClusterStatus {
         observed_generation: None,
         conditions: Vec::new(),

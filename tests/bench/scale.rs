@@ -406,6 +406,10 @@ fn is_converged(cluster: Option<&MultigresCluster>) -> bool {
     status.observed_generation == cluster.metadata.generation
         && has("Progressing", "False")
         && !has("Available", "False")
+        && status
+            .conditions
+            .iter()
+            .all(|condition| condition.type_ != "Ready" || condition.reason != "Unavailable")
 }
 
 /// Waits until the operator has neither read nor written an object for some time.

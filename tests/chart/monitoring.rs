@@ -25,6 +25,8 @@ const AVAILABLE: &str =
     r#"namespace="shop",cluster="prod",type="Available",status="True",reason="Available""#;
 const UNAVAILABLE: &str =
     r#"namespace="shop",cluster="prod",type="Available",status="False",reason="Unavailable""#;
+const SERVED: &str =
+    r#"namespace="shop",cluster="prod",type="Available",status="True",reason="ChildNotReady""#;
 const BACKED_UP: &str = r#"namespace="shop",cluster="prod",type="BackedUp",status="True",reason="BackedUp""#;
 const BACKUP_STALE: &str =
     r#"namespace="shop",cluster="prod",type="BackedUp",status="False",reason="BackupStale""#;
@@ -66,7 +68,7 @@ const HEALTHY: [Series; 21] = [
 ];
 
 /// Cases: the time series that differ from those of a healthy cluster, and the expected alert.
-const CASES: [(&str, &[Series], Option<&str>); 29] = [
+const CASES: [(&str, &[Series], Option<&str>); 30] = [
     ("a healthy cluster", &[], None),
     (
         "a rollout",
@@ -134,6 +136,11 @@ const CASES: [(&str, &[Series], Option<&str>); 29] = [
     ),
     (
         "no admin server",
+        &[("cluster_condition", AVAILABLE, "1x100 _x140"), ("cluster_condition", SERVED, "_x100 1x140")],
+        Some("MultigresNotAvailable"),
+    ),
+    (
+        "a missing shard",
         &[("cluster_condition", AVAILABLE, "1x100 _x140"), ("cluster_condition", UNAVAILABLE, "_x100 1x140")],
         Some("MultigresNotAvailable"),
     ),

@@ -62,6 +62,7 @@ pub async fn converged(namespace: &Namespace<'_>, cluster: &str) -> Value {
         object["status"]["observedGeneration"] == object["metadata"]["generation"]
             && condition(object, "Progressing", "False")
             && !condition(object, "Available", "False")
+            && self::condition(object, "Ready") != Some(("False", "Unavailable"))
     };
     namespace.until("multigrescluster", cluster, "settled", settled).await
 }

@@ -100,10 +100,15 @@ async fn each_unready_component_has_its_own_status() {
     // One component at a time is unready. The status names it, and its child has the reason.
     for (i, part) in PARTS.iter().enumerate() {
         set_ready(&namespace, part.component, false).await;
+        // The clients are direct, and etcd counts because the writes are unknown.
+        let available =
+            if part.component == "etcd" { ("False", "Unavailable") } else { ("Unknown", "Unknown") };
         let only_this = |cluster: &Value| {
             let mut expected = ["True"; 4];
             expected[i] = "False";
-            parts(cluster) == expected && condition(cluster, "Available") == Some(("False", "Unavailable"))
+            parts(cluster) == expected
+                && condition(cluster, "Ready") == Some(("False", "Unavailable"))
+                && condition(cluster, "Available") == Some(available)
         };
         wait_for(&namespace, &format!("{} is unready", part.component), only_this).await;
         let (kind, name) = part.child;

@@ -59,7 +59,7 @@ impl From<bool> for Truth {
 
 /// Condition that is true while everything in the spec serves and is up to date.
 pub const READY: &str = "Ready";
-/// Condition of a cluster that is true while everything in the spec serves.
+/// Condition of a cluster that is true while its clients are served.
 pub const AVAILABLE: &str = "Available";
 /// Condition that is true while work is left.
 pub const PROGRESSING: &str = "Progressing";

@@ -1,87 +1,20 @@
 //! Computes the conditions of a cluster.
 
-use std::collections::BTreeMap;
 use std::slice;
 
-use multigres_crds::resolve::Children;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
-use multigres_webhooks::report::quote;
 
-use super::{ChildState, ClusterView, etcd_available, gateway_available, orch_available};
+use super::availability::{Part, available, outage};
+use super::{ChildState, ClusterView};
 use crate::status::backups::BACKED_UP;
 use crate::status::conditions::{ConditionState, Trouble, awaiting_window, paused, reconciling};
-
-/// The condition `Available`, which is true if everything in the spec serves. Components without pods are ignored.
-pub(super) fn availability(
-    view: &ClusterView,
-    etcd: Truth,
-    cells: &BTreeMap<String, CellStatus>,
-    databases: &BTreeMap<String, DatabaseStatus>,
-    admin: Option<&AdminStatus>,
-) -> ConditionState {
-    // All kinds are listed, so that the compiler reports a new one. Shards are covered by their databases.
-    let Children {
-        topo_server: _,
-        cell_topo_servers,
-        admin: admin_server,
-        orch,
-        unit_orchs,
-        cells: gateways,
-        shards: _,
-    } = &view.children;
-    let scaled_to_zero = |name: &str| {
-        gateways.iter().any(|MultiCell { spec, .. }| {
-            spec.unit.is_none() && spec.cell == name && spec.multi_gateway.replicas == 0
-        })
-    };
-    let mut parts = vec![("The topology server".to_owned(), etcd)];
-    for etcd in cell_topo_servers {
-        let cell = quote(etcd.spec.cell.as_deref().unwrap_or_default());
-        parts.push((format!("The topology server of cell {cell}"), etcd_available(etcd)));
-    }
-    if admin_server.as_ref().is_some_and(|admin| admin.spec.replicas > 0) {
-        parts.extend(admin.map(|admin| ("The admin server".to_owned(), admin.available)));
-    }
-    for orch in orch.iter().chain(unit_orchs).filter(|orch| orch.spec.has_pods()) {
-        let of = orch.spec.unit.as_ref().map(|unit| format!(" of {unit}")).unwrap_or_default();
-        parts.push((format!("The orchestrator{of}"), orch_available(orch)));
-    }
-    for (name, cell) in cells.iter().filter(|(name, _)| !scaled_to_zero(name)) {
-        parts.push((format!("The gateway of cell {}", quote(name)), cell.gateway_available));
-    }
-    for cell in gateways.iter().filter(|cell| cell.spec.multi_gateway.replicas > 0) {
-        if let Some(unit) = &cell.spec.unit {
-            parts.push((
-                format!("The gateway of {unit} in cell {}", quote(&cell.spec.cell)),
-                gateway_available(cell),
-            ));
-        }
-    }
-    for (name, database) in databases {
-        parts.push((format!("Database {}", quote(name)), database.serving_writes));
-    }
-    parts.extend(view.missing.iter().map(|child| (format!("{} {}", child.kind, child.name), Truth::False)));
-    let all = Truth::all(parts.iter().map(|(_, truth)| *truth));
-    match (all, parts.into_iter().find(|(_, truth)| *truth == all)) {
-        (Truth::False, Some((part, _))) => {
-            ConditionState::new(AVAILABLE, all, Reason::Unavailable, format!("{part} is not available."))
-        }
-        (Truth::Unknown, Some((part, _))) => ConditionState::new(
-            AVAILABLE,
-            all,
-            Reason::Unknown,
-            format!("{part}: its availability is unknown."),
-        ),
-        _ => ConditionState::new(AVAILABLE, true, Reason::Available, "All components are available."),
-    }
-}
 
 /// The conditions, with those of the children.
 pub(super) fn cluster_conditions(
     view: &ClusterView,
     children: &[ChildState<'_>],
-    available: ConditionState,
+    parts: &[Part],
 ) -> Vec<ConditionState> {
     let (progress, waiting) = (progress(view, children), waiting(view));
     let progressing = match &progress {
@@ -99,8 +32,8 @@ pub(super) fn cluster_conditions(
     };
     let ready = if let Some(trouble) = view.troubles.first() {
         ConditionState::new(READY, false, trouble.reason, &trouble.message)
-    } else if available.status != Truth::True {
-        ConditionState { type_: READY, ..available.clone() }
+    } else if let Some(unready) = outage(READY, parts.iter()) {
+        unready
     } else if let Some((reason, message)) = progress {
         ConditionState::new(READY, false, reason, message)
     } else {
@@ -112,7 +45,7 @@ pub(super) fn cluster_conditions(
     };
     let stalled = stalled(view, children);
     let reconciling = reconciling(&progressing, &stalled);
-    let mut conditions = vec![ready, available, progressing, reconciling, stalled];
+    let mut conditions = vec![ready, available(parts), progressing, reconciling, stalled];
     if let Some(blocked) = view.troubles.iter().find(|trouble| trouble.reason == Reason::TurndownBlocked) {
         conditions.push(ConditionState::new("TurndownBlocked", true, blocked.reason, &blocked.message));
     }

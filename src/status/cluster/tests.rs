@@ -78,7 +78,7 @@ fn the_summary_covers_all_databases() {
 }
 
 #[test]
-fn one_part_of_unknown_status_makes_availability_unknown() {
+fn one_part_of_unknown_status_makes_readiness_unknown() {
     for break_it in [
         (|view| view.children.topo_server.as_mut().unwrap().status = None) as fn(&mut ClusterView),
         |view| view.children.admin.as_mut().unwrap().status = None,
@@ -87,8 +87,117 @@ fn one_part_of_unknown_status_makes_availability_unknown() {
     ] {
         let mut view = view(Truth::True);
         break_it(&mut view);
-        assert_eq!(condition_of(&view, "Available").0, Truth::Unknown);
+        assert_eq!(condition_of(&view, "Ready").0, Truth::Unknown);
     }
+}
+
+const SERVED: (Truth, &str) = (Truth::True, "ChildNotReady");
+const DOWN: (Truth, &str) = (Truth::False, "Unavailable");
+
+/// The condition `Available` after a fault that ends the readiness.
+fn available_after(fault: impl FnOnce(&mut ClusterView)) -> (Truth, &'static str) {
+    let mut view = view(Truth::True);
+    fault(&mut view);
+    assert_eq!(condition_of(&view, "Ready"), DOWN);
+    condition_of(&view, "Available")
+}
+
+fn stop_orchestrator(view: &mut ClusterView) {
+    view.children.orch.as_mut().unwrap().status.as_mut().unwrap().available = Truth::False;
+}
+
+fn stop_etcd(view: &mut ClusterView) {
+    view.children.topo_server.as_mut().unwrap().status.as_mut().unwrap().available = Truth::False;
+}
+
+fn stop_gateway(view: &mut ClusterView, cell: usize) {
+    view.children.cells[cell].status.as_mut().unwrap().gateway_available = Truth::False;
+}
+
+#[test]
+fn the_cluster_stays_available_without_parts_that_clients_do_not_need() {
+    let stop_admin = |view: &mut ClusterView| {
+        view.children.admin.as_mut().unwrap().status.as_mut().unwrap().available = Truth::False;
+    };
+    assert_eq!(available_after(stop_admin), SERVED);
+    assert_eq!(available_after(stop_orchestrator), SERVED);
+    assert_eq!(available_after(stop_etcd), SERVED);
+    for (kind, expected) in [("MultiOrch", SERVED), ("MultiAdmin", SERVED), ("MultiShard", DOWN)] {
+        let child = ChildReference { kind: kind.to_owned(), ..ChildReference::default() };
+        assert_eq!(available_after(|view| view.missing.push(child)), expected, "{kind}");
+    }
+}
+
+#[test]
+fn availability_follows_the_writes_while_an_orchestrator_is_missing() {
+    for (writes, message) in [
+        (Truth::True, "Clients are served. The orchestrator is not available."),
+        (Truth::False, "Database \"users_db\" is not available."),
+        (Truth::Unknown, "Database \"users_db\": its availability is unknown."),
+    ] {
+        let mut view = view(Truth::True);
+        stop_orchestrator(&mut view);
+        view.children.shards[0].status.as_mut().unwrap().serving_writes = writes;
+        let (_, conditions) = cluster_status(&view);
+        let available = conditions.iter().find(|condition| condition.type_ == AVAILABLE).unwrap();
+        assert_eq!((available.status, available.message.as_str()), (writes, message));
+    }
+}
+
+#[test]
+fn a_lost_topology_counts_unless_writes_are_known_to_be_served() {
+    let found = available_after(|view| {
+        stop_etcd(view);
+        view.children.shards[0].status.as_mut().unwrap().serving_writes = Truth::Unknown;
+    });
+    assert_eq!(found, DOWN);
+}
+
+#[test]
+fn clients_need_the_gateways_to_which_secrets_lead() {
+    assert_eq!(available_after(|view| stop_gateway(view, 0)), DOWN);
+    assert_eq!(available_after(|view| stop_gateway(view, 1)), SERVED);
+    assert_eq!(available_after(|view| view.children.cells.clear()), DOWN);
+    for (of_role, expected) in [("Direct", SERVED), ("Gateway", DOWN)] {
+        let roles = json!([{"name": "web", "access": "owner", "connection": of_role}]);
+        let found = available_after(|view| {
+            let shard = &mut view.children.shards[0].spec;
+            shard.connection = Some(Connection::Direct);
+            shard.database_record.as_mut().unwrap().roles = serde_json::from_value(roles).unwrap();
+            stop_gateway(view, 0);
+        });
+        assert_eq!(found, expected, "{of_role}");
+    }
+}
+
+#[test]
+fn the_clients_of_a_unit_need_its_gateway() {
+    for (cell, expected) in [(0, DOWN), (1, SERVED)] {
+        let found = available_after(|view| {
+            let shard = &mut view.children.shards[0].spec;
+            let host = format!("{}.multigres.svc", shard.names().multigateway("us-east-1"));
+            shard.database_record.as_mut().unwrap().host = host;
+            let mut own = view.children.cells[cell].clone();
+            own.spec.unit = Some(Box::new(Unit::of(&shard.names())));
+            view.children.cells.push(own);
+            stop_gateway(view, 2);
+        });
+        assert_eq!(found, expected, "{cell}");
+    }
+}
+
+#[test]
+fn a_cluster_without_databases_needs_its_topology_and_gateways() {
+    let after = |fault: fn(&mut ClusterView)| {
+        available_after(|view| {
+            view.expected_databases.clear();
+            view.children.shards.clear();
+            fault(view);
+        })
+    };
+    assert_eq!(after(stop_etcd), DOWN);
+    assert_eq!(after(|view| stop_gateway(view, 1)), DOWN);
+    assert_eq!(after(stop_orchestrator), SERVED);
 }
 
 #[test]
@@ -195,7 +304,8 @@ fn the_etcd_of_a_cell_must_be_available() {
         etcd.spec.cell = Some("us-west-2".to_owned());
         etcd.status = Some(TopoServerStatus { available, ..TopoServerStatus::default() });
         view.children.cell_topo_servers.push(etcd);
-        assert_eq!(condition_of(&view, "Available").0, available);
+        assert_eq!(condition_of(&view, "Ready").0, available);
+        assert_eq!(condition_of(&view, "Available").0, Truth::True);
         let cells = cluster_status(&view).0.cells.into_values();
         assert_eq!(cells.map(|cell| cell.topo_server_available).collect::<Vec<_>>(), [None, Some(available)]);
     }

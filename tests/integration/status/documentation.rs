@@ -26,7 +26,7 @@ kubectl describe multigrescluster NAME                     # conditions, childre
 | condition | meaning of `True` |
 |---|---|
 | `Ready` | everything in the spec serves and is up to date, except for what waits for a window, and every instance follows its primary |
-| `Available` (of a cluster) | everything in the spec serves |
+| `Available` (of a cluster) | clients are served: every database takes writes, and the gateways to which connection Secrets lead are available. The topology counts unless writes are known to be served. Without databases, all gateways count. If another part is down, the reason is `ChildNotReady` |
 | `Progressing` | work is left |
 | `Reconciling` | work is left, and the operator finishes it without help |
 | `Stalled` | the operator cannot continue until a person acts; the message says what to do |
