@@ -219,6 +219,7 @@ pub const WARNINGS: &[Rule] = &[
     initdb::W42,
     multigres_version::W37,
     connections::W43,
+    workload_revision::W46,
     priorities::W28,
     schedules::B04,
     restores::W21,
@@ -260,8 +261,9 @@ pub const WARNINGS: &[Rule] = &[
 ];
 
 /// The warnings about danger to data, which each update repeats. W05 has the same cause as W23, and only updates get it.
-pub(crate) const DANGERS: [&str; 7] = [
+pub(crate) const DANGERS: [&str; 8] = [
     connections::W43.id,
+    workload_revision::W46.id,
     shared_gateways::W23.id,
     shared_gateways::W05.id,
     parameters::W31.id,

@@ -106,6 +106,12 @@ pub const CREATED: &[Warned] = &[
         |c| database(c, 0)["spec"]["connection"] = json!("Direct"),
     ),
     (
+        "W46",
+        |c| c["spec"]["workloadRevision"] = json!(6),
+        "a failover by the orchestrators can lose acknowledged writes: set workloadRevision to 7",
+        nothing,
+    ),
+    (
         "W45",
         |c| cell(c)["spec"]["multiGateway"]["tls"] = json!({"secretRef": {"name": "certificate"}}),
         "direct clients get the certificate of multiGateway.tls: add the name *.NAMESPACE.svc to it, and acknowledge W45",

@@ -69,9 +69,9 @@ mod tests {
             edited(small(), &[edit(SHORT, "/spec/postgresql", json!({"parameters": {"fsync": "off"}}))]);
         assert!(warned(&old, None).is_superset(&["B06", "W10", "W31"].into()));
         let paused = edited(old.clone(), &[edit("/spec", "/paused", json!(true))]);
-        assert_eq!(warned(&paused, Some(&old)), ["B06", "W23", "W31", "W43"].into());
+        assert_eq!(warned(&paused, Some(&old)), ["B06", "W23", "W31", "W43", "W46"].into());
         let floating = edited(old.clone(), &[edit(SHORT, "/spec/postgresExporter", json!({"image": "x"}))]);
-        assert_eq!(warned(&floating, Some(&old)), ["B06", "W02", "W23", "W31", "W43"].into());
+        assert_eq!(warned(&floating, Some(&old)), ["B06", "W02", "W23", "W31", "W43", "W46"].into());
     }
 
     #[test]

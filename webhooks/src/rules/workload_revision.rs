@@ -1,11 +1,12 @@
 //! Rules for the revision of the pod templates.
 
-use multigres_crds::revision::{FIRST, NEWEST};
+use multigres_crds::revision::{FIRST, Feature, NEWEST};
 
 use crate::document::path::Path;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::report::Reason;
+use crate::rules::volumes::manages_databases;
 
 const PATH: Path<'static> = Path::new("spec.workloadRevision");
 
@@ -49,6 +50,21 @@ fn lowered(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     }
 }
 
+rule!(
+    /// Before `workloadRevision` 7, acknowledged writes can be lost when the orchestrators elect instead of the operator: a standby that has restarted, or whose replay is stalled, can lose the election although it has the most WAL.
+    W46 = cluster: unsafe_elections
+);
+
+fn unsafe_elections(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    let has_databases = manages_databases(&cx.new) && !cx.new.databases.is_empty();
+    if has_databases && !Feature::PoolerRole.is_in(cx.new.spec().workload_revision) {
+        report.warn(format!(
+            "a failover by the orchestrators can lose acknowledged writes: set workloadRevision to {}",
+            Feature::PoolerRole.since()
+        ));
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -67,6 +83,22 @@ mod tests {
         create(
             "C24",
             &[(vec![], &[]), (revision(1), &[]), (revision(NEWEST), &[]), (revision(NEWEST + 1), &beyond)],
+        );
+    }
+
+    #[test]
+    fn databases_of_an_old_revision_cause_a_warning_about_elections() {
+        let warned =
+            ["a failover by the orchestrators can lose acknowledged writes: set workloadRevision to 7"];
+        create(
+            "W46",
+            &[
+                (revision(7), &[]),
+                (revision(6), &warned),
+                (vec![], &warned),
+                (vec![edit("/spec/databases", "/templates", json!([]))], &[]),
+                (vec![edit("/spec/databases", "/managed", json!(false))], &[]),
+            ],
         );
     }
 
