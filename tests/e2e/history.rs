@@ -40,10 +40,17 @@ struct Record {
 impl Clients {
     /// Starts one client for each gateway.
     pub async fn start(gateways: Vec<Gateway>) -> anyhow::Result<Self> {
+        Self::with_patient(gateways, &[]).await
+    }
+
+    /// Like [`Self::start`]. The clients with these indexes never time out, and keep their sessions after errors.
+    pub async fn with_patient(gateways: Vec<Gateway>, patient: &[usize]) -> anyhow::Result<Self> {
         let (record, mut tasks) = (Arc::default(), JoinSet::new());
-        session(&gateways).await?.batch_execute(TABLE).await.map_err(in_words)?;
+        for statement in ["drop table if exists history", TABLE] {
+            session(&gateways).await?.batch_execute(statement).await.map_err(in_words)?;
+        }
         for (client, gateway) in gateways.iter().enumerate() {
-            tasks.spawn(work(client, gateway.clone(), Arc::clone(&record)));
+            tasks.spawn(work(client, gateway.clone(), patient.contains(&client), Arc::clone(&record)));
         }
         Ok(Self { gateways, record, _tasks: tasks })
     }
@@ -124,12 +131,15 @@ async fn session(gateways: &[Gateway]) -> anyhow::Result<Client> {
     timeout(PATIENCE, connected).await.context("no gateway accepts a session")
 }
 
-/// Writes and reads in turns, with a new session after each error.
-async fn work(client: usize, gateway: Gateway, record: Arc<Mutex<Record>>) {
+/// Writes and reads in turns. A client that is not patient opens a new session after each error.
+async fn work(client: usize, gateway: Gateway, is_patient: bool, record: Arc<Mutex<Record>>) {
+    let limit = if is_patient { Duration::MAX } else { STATEMENT_TIMEOUT };
     loop {
         if let Ok(session) = gateway.connect().await {
             // A fault that begins in the pause meets a write.
-            while write(client, &session, &record).await && read(&session, &record).await {
+            while (write(client, &session, limit, &record).await && read(&session, limit, &record).await)
+                || (is_patient && !session.is_closed())
+            {
                 sleep(PAUSE).await;
             }
         }
@@ -138,7 +148,7 @@ async fn work(client: usize, gateway: Gateway, record: Arc<Mutex<Record>>) {
 }
 
 /// Returns true if the write was acknowledged.
-async fn write(client: usize, session: &Client, record: &Mutex<Record>) -> bool {
+async fn write(client: usize, session: &Client, limit: Duration, record: &Mutex<Record>) -> bool {
     let (index, value) = {
         let (writes, now) = (&mut lock(record).writes, Instant::now());
         let (index, value) = (writes.len(), writes.len().try_into().unwrap());
@@ -147,7 +157,7 @@ async fn write(client: usize, session: &Client, record: &Mutex<Record>) -> bool 
     };
     let insert = format!("insert into history (value) values ({value}) returning writer");
     let is_refusal = |code: &str| REFUSALS.iter().any(|refusal| code.starts_with(refusal));
-    let outcome = match timeout(STATEMENT_TIMEOUT, column(session, &insert)).await {
+    let outcome = match timeout(limit, column(session, &insert)).await {
         Ok(Ok(writer)) => Outcome::Acknowledged(writer.concat()),
         Ok(Err(error)) if error.code().is_some_and(|code| is_refusal(code.code())) => Outcome::Refused,
         Ok(Err(_)) | Err(_) => Outcome::Unknown,
@@ -162,10 +172,10 @@ async fn write(client: usize, session: &Client, record: &Mutex<Record>) -> bool 
 }
 
 /// Reads the newest value that was acknowledged to any client. Returns true if the read got an answer.
-async fn read(session: &Client, record: &Mutex<Record>) -> bool {
+async fn read(session: &Client, limit: Duration, record: &Mutex<Record>) -> bool {
     let Some(newest) = lock(record).newest else { return true };
     let select = format!("select value from history where value = {newest}");
-    let Ok(Ok(found)) = timeout(STATEMENT_TIMEOUT, column(session, &select)).await else { return false };
+    let Ok(Ok(found)) = timeout(limit, column(session, &select)).await else { return false };
     lock(record).stale_reads += usize::from(found.is_empty());
     true
 }

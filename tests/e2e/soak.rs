@@ -19,6 +19,11 @@ pub fn repeats() -> usize {
     if is_wanted() { number("REPEATS").unwrap_or(30) } else { 1 }
 }
 
+/// Number of rounds of a scenario that has several of them also in a short run.
+pub fn rounds(default: usize) -> usize {
+    number("REPEATS").unwrap_or(default)
+}
+
 /// Seed of the first repetition of a scenario with random steps.
 pub fn first_seed() -> usize {
     number("SEED").unwrap_or(1)

@@ -10,6 +10,7 @@ mod clients;
 mod copies;
 mod corrections;
 mod direct;
+mod elections;
 mod etcd;
 pub mod external;
 pub mod failover;
@@ -71,6 +72,7 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
     let own = [
         boundary::NAMESPACE,
         cell_etcd::NAMESPACE,
+        elections::NAMESPACE,
         etcd::NAMESPACE,
         external::NAMESPACE,
         handover::NAMESPACE,
@@ -128,6 +130,19 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(interruptions::the_successor_is_killed_in_each_step, "Handovers lose the successor"),
     scenario!(interruptions::a_drain_ends_the_wait_for_a_checkpoint, "A drain meets a slow checkpoint"),
     scenario!(interruptions::an_aborted_rewind_is_replaced_by_a_copy, "A rewind is aborted"),
+    scenario!(elections::poolers_have_their_own_superuser, "The poolers have a superuser of their own"),
+    scenario!(elections::a_cut_off_operator_deposes_nobody, "Only the operator cannot reach the primary"),
+    scenario!(elections::a_returning_primary_has_synchronous_standbys, "A former primary leads again"),
+    scenario!(elections::a_restarted_standby_keeps_its_writes, "A standby lags, and the others crash"),
+    scenario!(elections::orchestrators_elect_a_restarted_standby, "Lag and crashes in a paused cluster"),
+    scenario!(elections::an_election_awaits_stalled_replay, "Replay stalls, and the primary crashes"),
+    scenario!(elections::orchestrators_await_stalled_replay, "Replay stalls in a paused cluster"),
+    scenario!(elections::restarted_orchestrators_stop_no_election, "Orchestrators start without a primary"),
+    scenario!(elections::a_hanging_repository_stops_no_promotion, "The repository hangs in a failover"),
+    scenario!(elections::a_busy_successor_takes_over, "A long query runs on the successor"),
+    scenario!(elections::kept_sessions_leave_a_silent_primary, "The primary's network dies"),
+    soak!(elections::combined_faults_lose_no_write, "Random faults are combined"),
+    scenario!(elections::an_updated_cluster_gets_the_superuser, "A cluster is updated to revision 7"),
     scenario!(clients::clients_reach_postgresql_directly, "Direct access, and long transactions"),
     scenario!(clients::python_clients_work_from_the_secret, "Drivers and ORMs in Python use a Secret"),
     scenario!(direct::the_services_lead_to_their_instances, "The Services of the primary and the standbys"),

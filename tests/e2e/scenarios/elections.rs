@@ -1,0 +1,233 @@
+//! Several faults at once. No election loses an acknowledged write, and none waits for a person.
+
+mod combined;
+mod faults;
+mod superuser;
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, ensure};
+use kube::ResourceExt;
+use tokio::time::sleep;
+
+pub use combined::combined_faults_lose_no_write;
+pub use superuser::{NAMESPACE, an_updated_cluster_gets_the_superuser, poolers_have_their_own_superuser};
+
+use super::failover::another_primary;
+use super::handover::request;
+use crate::bench::{Bench, OPERATOR_NAMESPACE};
+use crate::cluster::{Cluster, Seen, is_ready, patiently};
+use crate::consensus::Consensus;
+use crate::history::Clients;
+use crate::patients::Patients;
+use crate::report::Report;
+use faults::Step::{
+    Crash, Down, HandOver, HangRepository, Lag, Pause, RestartOrchestrators, Resume, Silence, Stall, Up,
+    Wait, Writes,
+};
+use faults::Voter::{First, Primary, Second};
+use faults::{HASTY, PATIENT, Trial};
+
+/// A pooler remembers the synchronous standbys of its last term, although its demotion has reset them.
+pub async fn a_returning_primary_has_synchronous_standbys(bench: &mut Bench) -> anyhow::Result<()> {
+    const FIRST_ROW: &str = r#"until sql "$1" | grep .; do sleep 0.1; done"#;
+    const WAITS: &str =
+        "select current_setting('synchronous_standby_names') <> '' where not pg_is_in_recovery()";
+    let trial = Trial::begin(bench, "switchovers back and forth").await?;
+    for (from, to) in [(Primary, First), (First, Primary), (Primary, First)] {
+        let requested = request(trial.cluster, trial.pod(from), trial.pod(to));
+        let (waits, ()) = tokio::try_join!(trial.shell(to, FIRST_ROW, WAITS), requested)?;
+        ensure!(waits == "t", "{} is the primary without synchronous standbys", trial.pod(to));
+        trial.until_handed_over().await?;
+        trial.cluster.settled().await?;
+    }
+    trial.end_after(&[]).await
+}
+
+pub async fn a_restarted_standby_keeps_its_writes(bench: &mut Bench) -> anyhow::Result<()> {
+    restarted_standby(Trial::begin(bench, "a standby lags, and the others crash").await?).await
+}
+
+pub async fn orchestrators_elect_a_restarted_standby(bench: &mut Bench) -> anyhow::Result<()> {
+    let trial = Trial::begin(bench, "a standby lags, and the others crash, while paused").await?;
+    trial.run(&[Pause]).await?;
+    restarted_standby(trial).await
+}
+
+/// After a start without a primary, PostgreSQL reports the start of its last segment as received. So a standby that lags
+/// within that segment seems to be ahead.
+async fn restarted_standby(trial: Trial<'_>) -> anyhow::Result<()> {
+    trial.sql(Primary, "select pg_switch_wal()").await?;
+    trial.run(&[Writes]).await?;
+    write_past_the_second(&trial).await?;
+    trial.end_after(&[Down(Primary), Crash(First), Writes]).await
+}
+
+pub async fn an_election_awaits_stalled_replay(bench: &mut Bench) -> anyhow::Result<()> {
+    let trial = Trial::begin(bench, "replay stalls, and the primary crashes").await?;
+    hide_a_rule(&trial).await?;
+    nobody_is_elected(trial, Duration::from_secs(30)).await
+}
+
+pub async fn orchestrators_await_stalled_replay(bench: &mut Bench) -> anyhow::Result<()> {
+    let trial = Trial::begin(bench, "replay stalls, and the primary crashes, while paused").await?;
+    hide_a_rule(&trial).await?;
+    trial.run(&[Pause]).await?;
+    nobody_is_elected(trial, Duration::from_secs(45)).await
+}
+
+/// The second standby gets a new pod, which can change the cohort. The first one does not replay that change.
+async fn hide_a_rule(trial: &Trial<'_>) -> anyhow::Result<()> {
+    const BOTH_VOTE: &str =
+        "select count(*) = 2 from pg_stat_replication where state = 'streaming' and sync_state <> 'async'";
+    const RULE: &str = "select coordinator_term, leader_subterm from multigres.current_rule";
+    let (cluster, name) = (trial.cluster, trial.pod(Second));
+    let former = cluster.see().await?.pod(name).and_then(ResourceExt::uid);
+    trial.run(&[Stall(First)]).await?;
+    cluster.show(&["delete", "pod", name, "--wait=false"]).await?;
+    let is_new = |seen: &Seen| seen.pod(name).is_some_and(|pod| pod.uid() != former && is_ready(pod));
+    cluster.until("the standby has a new pod", is_new).await?;
+    trial.until_true(Primary, BOTH_VOTE).await?;
+    cluster.copied_to(name).await?;
+    let (stalled, current) = (trial.sql(First, RULE).await?, trial.sql(Second, RULE).await?);
+    cluster
+        .report
+        .note(&format!("the stalled standby knows the rule {stalled}, and the other one {current}"));
+    Ok(())
+}
+
+/// Only the stalled standby has all writes. It stays stalled for longer than an election takes.
+async fn nobody_is_elected(trial: Trial<'_>, stall: Duration) -> anyhow::Result<()> {
+    write_past_the_second(&trial).await?;
+    trial.run(&[Down(Primary)]).await?;
+    let began = Instant::now();
+    while began.elapsed() < stall {
+        sleep(Duration::from_secs(2)).await;
+        for standby in [First, Second] {
+            let leads = trial.sql(standby, "select pg_is_in_recovery()").await.is_ok_and(|row| row == "f");
+            ensure!(!leads, "{} was promoted while replay was stalled", trial.pod(standby));
+        }
+    }
+    trial.end_after(&[Resume(First), Writes]).await
+}
+
+/// Lets the second standby lag, and waits for acknowledged writes that it lacks.
+async fn write_past_the_second(trial: &Trial<'_>) -> anyhow::Result<()> {
+    trial.run(&[Lag(Second), Writes]).await?;
+    let number = trial.cluster.journal.acknowledged() - 1;
+    let rows = trial.sql(Second, &format!("select count(*) from journal where number = {number}")).await?;
+    ensure!(rows == "0", "{} does not lag", trial.pod(Second));
+    Ok(())
+}
+
+/// The new orchestrators have never seen the primary. A standby is down so that nobody can elect before their start.
+pub async fn restarted_orchestrators_stop_no_election(bench: &mut Bench) -> anyhow::Result<()> {
+    let trial = Trial::begin(bench, "the orchestrators restart while the primary is away").await?;
+    trial.end_after(&[Down(Second), Silence(Primary), RestartOrchestrators, Up(Second), Writes]).await
+}
+
+pub async fn a_hanging_repository_stops_no_promotion(bench: &mut Bench) -> anyhow::Result<()> {
+    let trial = Trial::begin(bench, "the primary crashes while the repository hangs").await?;
+    let cluster = trial.cluster;
+    trial.end_after(&[HangRepository, Down(Primary), Writes]).await?;
+    until_backed_up(cluster).await
+}
+
+/// The successor's replay waits for the lock of a long query.
+pub async fn a_busy_successor_takes_over(bench: &mut Bench) -> anyhow::Result<()> {
+    const QUERY: &str = "begin; select from reported; select pg_sleep(70)";
+    const SLEEPS: &str = "select count(*) > 0 from pg_stat_activity where wait_event = 'PgSleep'";
+    let trial = Trial::begin(bench, "a switchover to a standby with a long query").await?;
+    let cluster = trial.cluster;
+    let patients = Patients::start(cluster.journal.gateway()).await?;
+    trial.sql(Primary, "create table reported (number int)").await?;
+    trial.until_true(First, "select to_regclass('reported') is not null").await?;
+    trial.shell(First, r#"(exec >/dev/null 2>&1; sql "$1") &"#, QUERY).await?;
+    trial.until_true(First, SLEEPS).await?;
+    trial.sql(Primary, "drop table reported").await?;
+    trial.run(&[HandOver(First)]).await?;
+    trial.until_handed_over().await?;
+    trial.run(&[Writes]).await?;
+    patients.finish(&cluster.report, "a switchover to a busy standby").await?;
+    let seen = cluster.settled().await?;
+    ensure!(seen.primary() == Some(trial.pod(First)), "{:?} leads instead of the successor", seen.primary());
+    trial.end_after(&[]).await?;
+    until_backed_up(cluster).await
+}
+
+async fn until_backed_up(cluster: &Cluster) -> anyhow::Result<()> {
+    cluster.until("BackedUp is True", |seen| seen.is("BackedUp", "True")).await.map(drop)
+}
+
+/// Sessions that never time out write again while the former primary is still silent. It has WAL that nobody else has,
+/// which its rewind keeps and reports.
+pub async fn kept_sessions_leave_a_silent_primary(bench: &mut Bench) -> anyhow::Result<()> {
+    const OWN_WAL: &str =
+        "set synchronous_commit = local; select pg_logical_emit_message(true, 'own', 'own')";
+    let trial = Trial::begin(bench, "the primary's network dies").await?;
+    let (cluster, former) = (trial.cluster, trial.pod(Primary).to_owned());
+    let (segments, events) = (kept_segments(cluster, &former).await?, discards(cluster).await?);
+    let clients = trial.clients().await?;
+    trial.run(&[Writes]).await?;
+    let began = Instant::now();
+    trial.run(&[Silence(Primary)]).await?;
+    trial.sql(Primary, OWN_WAL).await?;
+    another_primary(cluster, &former).await?;
+    trial.run(&[Writes]).await?;
+    let steady = clients.until_steady(&PATIENT).await;
+    report_pauses(&cluster.report, &clients, began);
+    steady.context("kept sessions wait for the former primary")?;
+    trial.end_after(&[]).await?;
+    let anomalies = clients.anomalies().await?;
+    ensure!(anomalies.is_empty(), "{anomalies:?}");
+
+    let kept = kept_segments(cluster, &former).await?;
+    ensure!(kept.lines().any(|path| !segments.contains(path)), "the rewind of {former} has kept no WAL");
+    patiently(|| async {
+        let all = discards(cluster).await?;
+        let is_reported = all.lines().any(|event| event.contains("/data/rewound") && !events.contains(event));
+        ensure!(is_reported, "no new Event says where the discarded WAL is: {all}");
+        Ok(())
+    })
+    .await
+}
+
+/// The paths of the WAL segments that rewinds have kept.
+async fn kept_segments(cluster: &Cluster, pod: &str) -> anyhow::Result<String> {
+    const LIST: &str = "find /data/rewound/*/ -type f -size +0 | grep -E '/[0-9A-F]{24}$' || true";
+    cluster.shell_beside_postgres(pod, LIST).await
+}
+
+/// The versions and messages of the shard's Events about discarded WAL.
+async fn discards(cluster: &Cluster) -> anyhow::Result<String> {
+    const WHICH: &str = "reason=WalDiscarded,involvedObject.kind=MultiShard";
+    const LINES: &str = r#"jsonpath={range .items[*]}{.metadata.resourceVersion} {.message}{"\n"}{end}"#;
+    cluster.kubectl(&["get", "events", "--field-selector", WHICH, "-o", LINES]).await
+}
+
+fn report_pauses(report: &Report, clients: &Clients, from: Instant) {
+    let kept = PATIENT.into_iter().map(|client| clients.longest_pause(&[client], from)).max();
+    report.time("New sessions without writes", clients.longest_pause(&HASTY, from));
+    report.time("Kept sessions without writes", kept.unwrap_or_default());
+}
+
+pub async fn a_cut_off_operator_deposes_nobody(bench: &mut Bench) -> anyhow::Result<()> {
+    const ADDRESSES: [&str; 6] =
+        ["-n", OPERATOR_NAMESPACE, "get", "pods", "-o", "jsonpath={.items[*].status.podIP}"];
+    let trial = Trial::begin(bench, "the operator cut off from the primary").await?;
+    let cluster = trial.cluster;
+    let before = Consensus::ask(cluster).await?;
+    let replicas = trial.node.kubectl().must(ADDRESSES).await?.trim().replace(' ', ", ");
+    let (inbound, outbound) = (format!("ip saddr {{ {replicas} }}"), format!("ip daddr {{ {replicas} }}"));
+    trial.drop_packets(Primary, &inbound, &outbound).await?;
+    trial.run(&[Wait(Duration::from_secs(20)), Writes]).await?;
+    let dropped = trial.firewall(Primary, "list chain inet cut i").await?;
+    ensure!(!dropped.contains("packets 0 "), "no packet of the operator was dropped: {dropped}");
+    trial.end_after(&[]).await?;
+    let after = Consensus::ask(cluster).await?;
+    ensure!(
+        after.leader == before.leader && after.number.0 == before.number.0,
+        "{before:?} became {after:?}"
+    );
+    Ok(())
+}
