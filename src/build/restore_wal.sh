@@ -13,11 +13,18 @@
 #   after the newest one that it knows, and two timelines must not have the same number;
 # - only WAL that its primary has too. The primary is asked each time, because PostgreSQL tries the archive before it streams
 #   the history of a new primary.
-# An instance that is being restored from a backup gets all files until it is consistent.
+# An instance that is being restored from a backup gets all files until it is consistent. A rewound one has its histories
+# from its primary, and a newer one in the archive is that of an abandoned promotion.
+#
+# While this script runs, an instance is not promoted, and streams nothing. So a standby that accepts connections does not wait
+# for a repository that hangs.
 set -eu
 
 # The pooler's record of its promise. The path is relative to PostgreSQL's directory, in which this script runs.
 PROMISE=../consensus_term.json
+
+# This file has the seconds that the repository gets for a segment, if it has been too slow for the usual ones.
+PATIENCE=../archive-patience
 
 # Bytes of a segment.
 SIZE=16777216
@@ -76,6 +83,12 @@ is_restoring() {
     done | read -r _
 }
 
+is_rewound() {
+    label=backup_label
+    [ -f "$label" ] || label=backup_label.old
+    grep -qsx 'BACKUP METHOD: pg_rewind' "$label"
+}
+
 # True if a setting has a value. The last of its lines counts.
 is_set() {
     setting=
@@ -87,6 +100,7 @@ is_set() {
 
 # True if PostgreSQL accepts connections, according to the last line of the file.
 is_open() {
+    [ -f postmaster.pid ] || return 1
     state=
     while read -r line || [ -n "$line" ]; do
         state=$line
@@ -104,8 +118,31 @@ leave_out() {
     exit 1
 }
 
+# Prints the seconds that the repository gets for the file $1, or 0 for no limit.
+time_limit() {
+    if [ ! -f standby.signal ] || ! is_open; then
+        echo 0
+    elif [ "${1%.history}" = "$1" ] && [ -s "$PATIENCE" ] && [ $(($(date +%s) - $(stat -c %Y "$PATIENCE"))) -lt 30 ]; then
+        cat "$PATIENCE"
+    else
+        echo 3
+    fi
+}
+
 fetch() {
-    pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-get "$1" "$2"
+    seconds=$(time_limit "$1") code=0
+    timeout --foreground -s KILL "$seconds" \
+        pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-get "$1" "$2" || code=$?
+    case $seconds/$code/$1 in
+    0/*) ;;
+    */137/* | */124/*)
+        # A repository that is only slow gets more time, until the instance has caught up.
+        [ "${1%.history}" != "$1" ] || echo $((seconds < 96 ? seconds * 2 : seconds)) >"$PATIENCE" || :
+        leave_out "$1" "the repository has not delivered it in $seconds s"
+        ;;
+    */0/????????????????????????) [ "$seconds" = 3 ] || touch "$PATIENCE" || : ;;
+    esac
+    return "$code"
 }
 
 # True if this instance's own copy of segment $1 has a record from the position $2 on.
@@ -138,7 +175,11 @@ is_member=
 if has_promised && ! is_restoring; then is_member=yes; fi
 
 case $1 in
-*.history) [ -z "$is_member" ] || is_about_to_lead || leave_out "$1" "a member of the cohort follows its primary only" ;;
+*.history)
+    if [ -n "$is_member" ] || is_rewound; then
+        is_about_to_lead || leave_out "$1" "a member of the cohort follows its primary only"
+    fi
+    ;;
 # Segments are named by timeline, and by both halves of their number.
 ????????????????????????)
     if [ -n "$is_member" ]; then
