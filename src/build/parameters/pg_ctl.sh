@@ -3,6 +3,7 @@
 set -eu
 directory=${0%/*}
 PATH=${PATH#"$directory:"}
+VOLUME=${PGDATA%/*}
 
 control() {
     LC_ALL=C pg_controldata "$PGDATA" | sed -n "s/^$1: *//p"
@@ -27,6 +28,35 @@ remove_foreign_histories() {
     done
 }
 
+include() {
+    line="include_if_exists = '$1'"
+    grep -qxF "$line" "$PGDATA/postgresql.conf" || printf '\n%s\n' "$line" >>"$PGDATA/postgresql.conf"
+}
+
+# The password file has only the role of the present pooler, which may be another one than before.
+follow_as_the_pooler() {
+    role=$(cut -d : -f 4 "$VOLUME/pgbackrest/pgbackrest.pgpass" 2>/dev/null) || return 0
+    settings=$PGDATA/postgresql.auto.conf
+    if [ "${role:-*}" != '*' ] && grep -s ^primary_conninfo "$settings" | grep -qvF "user=$role "; then
+        sed "/^primary_conninfo/s/user=[a-z_]*/user=$role/" "$settings" >"$settings.tmp"
+        sync "$settings.tmp"
+        mv "$settings.tmp" "$settings"
+    fi
+}
+
+access_rules() {
+    # Only the containers of PostgreSQL and of the pooler reach the socket. So these need no restart for a new password.
+    [ -z "${POOLER_ROLE:-}" ] || echo "local all postgres,$POOLER_ROLE trust"
+    # With a user's certificate, other pods must use TLS, as at a gateway. Standbys do whenever it is offered. The exporter
+    # connects from the same pod, without it.
+    if [ -f /etc/multigres/tls/tls.key ]; then
+        sed 's/^host /hostssl /' "$directory/pg_hba_template.conf"
+        printf 'host all all %s scram-sha-256\n' 127.0.0.1/32 ::1/128
+    else
+        cat "$PGDATA/pg_hba.conf"
+    fi
+}
+
 if [ "$1" = start ]; then
     if [ -e "$PGDATA.rewind" ]; then
         echo "the data is only partly rewound, so PostgreSQL must not start; wait for the rewind, or recreate the instance" >&2
@@ -34,8 +64,10 @@ if [ "$1" = start ]; then
     fi
 
     # The data may be older than the parameters, or come from a backup that is.
-    include="include_if_exists = '$directory/postgresql.conf'"
-    grep -qxF "$include" "$PGDATA/postgresql.conf" || printf '\n%s\n' "$include" >>"$PGDATA/postgresql.conf"
+    include "$directory/postgresql.conf"
+    # See `pg_rewind`.
+    [ ! -f "$VOLUME/synchronous.conf" ] || include "$VOLUME/synchronous.conf"
+    follow_as_the_pooler
 
     # A server refuses to start with fewer replication slots than its data has.
     limits="max_replication_slots=$(ls "$PGDATA/pg_replslot" | wc -l)"
@@ -53,12 +85,9 @@ if [ "$1" = start ]; then
     for tls in /etc/multigres/tls/tls /etc/multigres/issued-tls/postgresql; do
         [ ! -f "$tls.key" ] || set -- "$@" -o "-c ssl=on -c ssl_cert_file=$tls.crt -c ssl_key_file=$tls.key"
     done
-    # With a user's certificate, other pods must use TLS, as at a gateway. Standbys do whenever it is offered. The exporter
-    # connects from the same pod, without it.
-    if [ -f /etc/multigres/tls/tls.key ]; then
-        sed 's/^host /hostssl /' "$directory/pg_hba_template.conf" >/data/pg_hba_tls.conf
-        printf 'host all all %s scram-sha-256\n' 127.0.0.1/32 ::1/128 >>/data/pg_hba_tls.conf
-        set -- "$@" -o "-c hba_file=/data/pg_hba_tls.conf"
+    if [ -n "${POOLER_ROLE:-}" ] || [ -f /etc/multigres/tls/tls.key ]; then
+        access_rules >"$VOLUME/pg_hba.conf"
+        set -- "$@" -o "-c hba_file=$VOLUME/pg_hba.conf"
     fi
 
     if [ -n "${POSTGRESQL_LOG:-}" ]; then

@@ -6,52 +6,135 @@
 #
 # An orchestrator with an outdated view may rewind the new primary to the one that was just deposed, which would discard
 # acknowledged commits. Such a source is on an earlier timeline, and no standby acknowledges its commits. The script then reports
-# that nothing is to do, so that the pooler starts PostgreSQL again.
+# that nothing is to do, so that the pooler starts PostgreSQL again. Without an answer, it fails.
 #
 # Data that is partly rewound is unusable too, even if it starts. So a rewind outlives a caller that gives up, and the file
 # UNFINISHED stays beside the data if it is aborted anyway. `pg_ctl` then starts no server, and `copy-data` replaces the data.
 set -eu
 PATH=${PATH#"${0%/*}:"}
 UNFINISHED=$PGDATA.rewind
+VOLUME=${PGDATA%/*}
+# The WAL that the last REWINDS have discarded stays in the directory KEPT, up to the first SEGMENTS of each.
+KEPT=$VOLUME/rewound REWINDS=3 SEGMENTS=8
 
-is_deposed() {
-    theirs=$(psql -XwAt -d "$1" -c "select pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8)
-        where not exists (select from pg_catalog.pg_stat_replication where sync_priority operator(pg_catalog.>) 0
-            and pg_catalog.age(pg_catalog.now(), reply_time) operator(pg_catalog.<) '15 s')")
-    # After a crash, a new timeline may have no checkpoint yet.
-    own=$(LC_ALL=C pg_controldata "$PGDATA" | sed -n "s/^\(Latest checkpoint's TimeLineID\|Min recovery ending loc's timeline\): *//p" |
-        sort -n | tail -n 1)
-    [ -n "$theirs" ] && [ "$((0x$theirs))" -lt "${own:-0}" ]
+refuse() {
+    echo "$1" >&2
+    exit 1
 }
 
-if [ -e "$UNFINISHED" ]; then
-    echo "an earlier rewind is still running, or was aborted" >&2
-    exit 1
-fi
-if [ "${1-}" = --source-server ] && is_deposed "$2"; then
+# Prints the values of the lines of `pg_controldata` that are named $1 or $2.
+control() {
+    LC_ALL=C pg_controldata "$PGDATA" | sed -n "s/^\($1\|$2\): *//p"
+}
+
+# Prints `standby`, `acknowledged`, or the timeline of a primary whose commits no standby acknowledges.
+state_of() {
+    psql -XwAt -d "$1" -c "select case when pg_catalog.pg_is_in_recovery() then 'standby'
+        when exists (select from pg_catalog.pg_stat_replication where sync_priority operator(pg_catalog.>) 0
+            and pg_catalog.age(pg_catalog.now(), reply_time) operator(pg_catalog.<) '15 s') then 'acknowledged'
+        else pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8) end"
+}
+
+# Ends the script unless the source is known to be a primary that may replace this data.
+check_source() {
+    # An election tells its voters about the winner while that is still being promoted.
+    for pause in 0 0.2 0.3 0.5 1 1 2; do
+        sleep "$pause"
+        state=$(state_of "$1") || state=
+        [ "$state" = standby ] || break
+    done
+    case $state in
+    acknowledged) return ;;
+    standby) ;;
+    '' | *[!0-9A-F]*) refuse "nothing is rewound, because the source does not tell if it is the primary" ;;
+    *)
+        # After a crash, a new timeline may have no checkpoint yet.
+        own=$(control "Latest checkpoint's TimeLineID" "Min recovery ending loc's timeline" | sort -n | tail -n 1)
+        [ "${own:-0}" -gt 0 ] || refuse "nothing is rewound, because the timeline of the data cannot be read"
+        [ "$((0x$state))" -lt "$own" ] || return 0
+        ;;
+    esac
     echo "no rewind required: the source is a deposed primary"
     exit
+}
+
+# After a rewind, the pooler resets the synchronous standbys, but still believes that they are set. So it would not set them
+# for its next promotion, and commits would have one copy. `pg_ctl` makes them the default.
+save_synchronous_standbys() {
+    if line=$(grep -s '^synchronous_standby_names' "$PGDATA/postgresql.auto.conf"); then
+        printf '%s\n' "$line" >"$VOLUME/synchronous.new"
+        sync "$VOLUME/synchronous.new"
+        mv "$VOLUME/synchronous.new" "$VOLUME/synchronous.conf"
+    fi
+}
+
+# Prints the number of the segment with the position $1.
+segment() {
+    echo $((0x${1%/*} << 8 | 0x${1#*/} >> 24))
+}
+
+# Copies the WAL after the position $1 of timeline $2, and leaves a notice for the operator.
+keep_wal() {
+    directory=$KEPT/$(date -u +%Y%m%dT%H%M%SZ) first=$(segment "$1") found=0 kept=0
+    # Later files are old ones that wait to be used again.
+    last=$(for end in "$1" $(control 'Latest checkpoint location' 'Minimum recovery ending location'); do
+        segment "$end"
+    done | sort -n | tail -n 1)
+    mkdir -p "$directory"
+    printf '%s\n' "$KEPT"/*Z | sort -r | tail -n "+$((REWINDS + 1))" | while read -r old; do rm -r "$old"; done
+    for file in "$PGDATA"/pg_wal/????????????????????????; do
+        [ -f "$file" ] || continue
+        name=${file##*/}
+        number=${name#????????}
+        number=$((0x${number%????????} << 8 | 0x${number#????????}))
+        [ $((0x${name%????????????????} >= $2 && number >= first && number <= last)) = 1 ] || continue
+        found=$((found + 1))
+        # The rewind needs space too.
+        free=$(($(stat -f -c '%a * %S' "$KEPT") >> 20))
+        if [ "$kept" -lt "$SEGMENTS" ] && [ "$free" -gt 256 ]; then
+            cp "$file" "$directory"
+            sync "$directory/$name"
+            kept=$((kept + 1))
+        fi
+    done
+    echo "after $1 on timeline $2; $directory has $kept of its $found segments" >"$KEPT/notice"
+}
+
+[ ! -e "$UNFINISHED" ] || refuse "an earlier rewind is still running, or was aborted"
+save_synchronous_standbys
+if [ -n "${POOLER_ROLE:-}" ]; then
+    # pgctld passes the password with which it was started.
+    PGPASSWORD=$(cut -d : -f 5- "$VOLUME/pgbackrest/pgbackrest.pgpass")
+    export PGPASSWORD
 fi
+[ "${1-}" != --source-server ] || check_source "$2"
 if [ "${1-}" = --source-server ] && [ "$(cat "$PGDATA/PG_VERSION")" -lt 16 ]; then
     psql -Xwq -d "$2" -c CHECKPOINT
 fi
 case " $* " in
 *' --dry-run '*) exec pg_rewind "$@" ;;
 esac
+if [ "${1-}" = --source-server ]; then
+    trial=$(LC_ALL=C pg_rewind "$@" --dry-run 2>&1) || refuse "$trial"
+    fork=$(echo "$trial" | sed -n 's/.*servers diverged at WAL location \(.*\) on timeline /\1 /p')
+    [ "${trial#*rewinding from}" = "$trial" ] || keep_wal "${fork% *}" "${fork#* }"
+fi
 (
     : >"$UNFINISHED"
-    sync "${PGDATA%/*}"
+    sync "$VOLUME"
     code=0
     output=$(LC_ALL=C pg_rewind "$@" 2>&1) || code=$?
     if [ "$code" = 0 ]; then
         # pg_rewind removes this file. Without a caller that creates it again, the instance would start as a second primary.
         : >"$PGDATA/standby.signal"
+        # It also copies the settings of the source, whose synchronous standbys may be in this instance's cell.
+        [ ! -f "$PGDATA/postgresql.auto.conf" ] || sed -i '/^synchronous_standby_names/d' "$PGDATA/postgresql.auto.conf"
         sync "$PGDATA"
     fi
     # pg_rewind changes nothing before it prints these words.
     if [ "$code" = 0 ] || [ "${output#*rewinding from}" = "$output" ]; then
         rm "$UNFINISHED"
-        sync "${PGDATA%/*}"
+        sync "$VOLUME"
     fi
     printf '%s\n' "$output"
     exit "$code"
