@@ -37,6 +37,7 @@ pub mod pgbackrest;
 mod pgpass;
 mod pod;
 mod pooler;
+pub mod pooler_role;
 mod pre_stop;
 mod recovery;
 mod render;

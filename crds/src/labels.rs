@@ -30,6 +30,8 @@ pub const POOL_TYPE: &str = "multigres.com/pool-type";
 pub const UNIT: &str = "multigres.com/unit";
 /// Label of pods and their workloads: `"true"` if the terminating pod of a primary waits for a handover.
 pub const AWAITS_HANDOVER: &str = "multigres.com/awaits-handover";
+/// Label of pods and their workloads: `"true"` if their poolers have a role of their own, and need no password to log in.
+pub const POOLER_ROLE: &str = "multigres.com/pooler-role";
 /// Label of the Service of a primary: the pod to which it leads, or `none`.
 pub const PRIMARY: &str = "multigres.com/primary";
 /// Label of pods: `"true"` while the Service of the standbys leads to the pod.

@@ -96,6 +96,10 @@ pub enum Feature {
     DirectByDefault,
     /// A transaction through a gateway may last a day, and half of a pooler's connections may be in one.
     LongTransactions,
+    /// The poolers have a superuser of their own, with which a standby votes only after it has replayed its WAL.
+    PoolerRole,
+    /// The orchestrators elect only after the operator and after each other, and not while the standbys hear the primary.
+    FallbackElections,
 }
 
 impl Feature {
@@ -131,7 +135,9 @@ impl Feature {
             | Self::ExporterRequests
             | Self::PgctldCheck
             | Self::Keepalives => REVISION_6,
-            Self::DirectByDefault | Self::LongTransactions => REVISION_7,
+            Self::DirectByDefault | Self::LongTransactions | Self::PoolerRole | Self::FallbackElections => {
+                REVISION_7
+            }
         }
     }
 

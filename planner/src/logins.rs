@@ -7,5 +7,7 @@ mod protection;
 mod scram;
 
 pub use plan::{ACCESS, FoundRole, MONITOR, Membership, ROLES, RolePlan, WantedRole, plan, set_password};
-pub use protection::{SEARCH_PATH, protection, settings_of_superuser};
+pub use protection::{
+    HAS_REPLAYED, POOLER, SEARCH_PATH, pooler_password, pooler_role, protection, settings_of_superuser,
+};
 pub use scram::{is_hash, is_verifier_of, secret_digest};

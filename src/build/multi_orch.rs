@@ -68,6 +68,13 @@ fn replicas(spec: &MultiOrchSpec, cell: &str) -> i32 {
     }
 }
 
+/// The time for which an orchestrator leaves an election to the operator, and to those before it: 15 s for each cell up to
+/// its own, and 20 s for each earlier pod of its cell. The parts of a duration add up.
+fn turn(spec: &MultiOrchSpec, cell: &str) -> String {
+    let cells = spec.cells.iter().filter(|other| other.name.as_str() <= cell).count();
+    format!("{}s$(POD_INDEX)0s$(POD_INDEX)0s", 15 * cells)
+}
+
 fn pod<'a>(orch: &'a MultiOrch, cell: &'a OrchCell, labels: &'a Labels) -> Pod<'a> {
     let spec = &orch.spec;
     let mut args = vec![
@@ -79,13 +86,17 @@ fn pod<'a>(orch: &'a MultiOrch, cell: &'a OrchCell, labels: &'a Labels) -> Pod<'
         // A pooler sets up its own replication within 5 s. With a shorter timeout, multiorch would rewind about
         // every third healthy replica.
         args.push("--verify-replication-timeout=15s".to_owned());
-        // Replace a primary that does not answer, even if standbys are still connected to it.
-        args.push("--leader-postgres-response-threshold=10s".to_owned());
+        // A primary that does not answer is replaced after this time, even if all standbys hear it. With a short one, an
+        // orchestrator that was cut off replaces a healthy primary.
+        let threshold = if spec.pods.has(Feature::FallbackElections) { "24h" } else { "10s" };
+        args.push(format!("--leader-postgres-response-threshold={threshold}"));
     }
-    if spec.pods.has(Feature::ElectionTime) {
+    if spec.pods.has(Feature::FallbackElections) {
+        args.push(format!("--leader-failover-grace-period-base={}", turn(spec, &cell.name)));
+        args.push("--leader-failover-grace-period-max-jitter=0s".to_owned());
+    } else if spec.pods.has(Feature::ElectionTime) {
         // An election can take 7 s on a busy node. With the default of 4 s, the orchestrator of another cell would
-        // then replace the new primary, because it does not know the result of the election yet. Planned failovers
-        // do not wait.
+        // then replace the new primary, because it does not know the result of the election yet.
         args.push("--leader-failover-grace-period-base=12s".to_owned());
     }
     let multiorch = ComponentContainer {

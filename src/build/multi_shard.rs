@@ -19,7 +19,7 @@ use super::pooler::{self, Pooler};
 use super::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
 use super::{
     Build, Environment, Manifest, Ownership, bucket_check, first_backup, first_copy, internal_tls,
-    network_policy, parameters, recovery, routes, shard_map, volume,
+    network_policy, parameters, pooler_role, recovery, routes, shard_map, volume,
 };
 
 /// Sets a script in the ConfigMap among the manifests of a shard.
@@ -122,6 +122,7 @@ impl<'a> ShardBuilder<'a> {
         let files = files
             .chain(parameters::files(self.spec))
             .chain(bucket_check::file(self.spec, self.status))
+            .chain(pooler_role::file(self.spec))
             .chain(first_backup::file(self.spec))
             .chain(first_copy::file(self.spec, self.status));
         ConfigMap {
@@ -154,9 +155,13 @@ impl<'a> PoolBuilder<'a> {
         let identity = shard.labels.clone().with(labels::POOL, &spec.name);
         let labels =
             identity.clone().with(labels::CELL, &spec.cell).with(labels::POOL_TYPE, spec.type_.as_str());
-        let labels = if shard.spec.unit { labels.with(labels::UNIT, "true") } else { labels };
-        let awaits_handover = shard.spec.pods.has(Feature::Handovers);
-        let labels = if awaits_handover { labels.with(labels::AWAITS_HANDOVER, "true") } else { labels };
+        let flags = [
+            (labels::UNIT, shard.spec.unit),
+            (labels::AWAITS_HANDOVER, shard.spec.pods.has(Feature::Handovers)),
+            (labels::POOLER_ROLE, shard.spec.pods.has(Feature::PoolerRole)),
+        ];
+        let flags = flags.into_iter().filter(|(_, is_set)| *is_set);
+        let labels = flags.fold(labels, |labels, (flag, _)| labels.with(flag, "true"));
         Self { shard, spec, identity, labels }
     }
 

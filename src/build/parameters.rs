@@ -25,6 +25,8 @@ const STATUS: (&str, [&str; 2]) = (include_str!("parameters/status.sh"), ["pg_is
 /// A client whose node has died loses its session and its locks after a minute, instead of two hours.
 const KEEPALIVES: [(&str, &str); 3] =
     [("tcp_keepalives_idle", "30"), ("tcp_keepalives_interval", "10"), ("tcp_keepalives_count", "3")];
+/// For an orchestrator, a standby hears its primary until three of these intervals have passed without a message.
+const STATUS_INTERVAL: (&str, &str) = ("wal_receiver_status_interval", "3s");
 
 /// True if the servers of a shard start with the script. Before revision 3, only shards with parameters do so.
 /// Since then, all of them do, because the retained data of a deleted database may need higher limits than
@@ -40,7 +42,7 @@ pub fn files(shard: &MultiShardSpec) -> Vec<(&'static str, String)> {
     if !are_included(shard) {
         return Vec::new();
     }
-    let mut files = included(&with_those_for_clients(shard)).to_vec();
+    let mut files = included(&with_those_of_operator(shard)).to_vec();
     files.push((PG_REWIND.0, PG_REWIND.1.to_owned()));
     if shard.pods.has(Feature::Watchdog) {
         files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
@@ -48,15 +50,15 @@ pub fn files(shard: &MultiShardSpec) -> Vec<(&'static str, String)> {
     files
 }
 
-/// The parameters of a shard, and those that direct clients make necessary.
-fn with_those_for_clients(shard: &MultiShardSpec) -> StringMap {
+/// The parameters of a shard, and those that elections and direct clients make necessary.
+fn with_those_of_operator(shard: &MultiShardSpec) -> StringMap {
     let mut parameters = shard.parameters.clone();
+    let defaults = KEEPALIVES.into_iter().filter(|_| shard.is_direct());
+    let defaults = defaults.chain(shard.pods.has(Feature::FallbackElections).then_some(STATUS_INTERVAL));
+    for (name, value) in defaults.filter(|(name, _)| find(&shard.parameters, name).is_none()) {
+        parameters.insert(name.to_owned(), value.to_owned());
+    }
     if shard.is_direct() {
-        for (name, value) in
-            KEEPALIVES.into_iter().filter(|(name, _)| find(&shard.parameters, name).is_none())
-        {
-            parameters.insert(name.to_owned(), value.to_owned());
-        }
         // Admission lets users reserve only fewer.
         let reserved = reserved_connections(MAX_CONNECTIONS.among(&parameters));
         parameters.insert("superuser_reserved_connections".to_owned(), reserved.to_string());
@@ -80,7 +82,7 @@ fn configuration(parameters: &StringMap) -> String {
 /// sizes of the volumes.
 pub fn read_at_start(shard: &MultiShardSpec) -> String {
     let log = log_sizes(shard.pools.iter().map(|pool| &pool.data_volume_claim_template));
-    let mut parameters = with_those_for_clients(shard);
+    let mut parameters = with_those_of_operator(shard);
     parameters.retain(|name, value| !log.iter().any(|(sized, size)| name == sized && value == size));
     configuration(&parameters)
 }

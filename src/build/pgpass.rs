@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::Probe;
 use super::container::with_script_before;
 
 /// The password file that v0.1.0 names in `primary_conninfo`. pgBackRest uses it too.
-const FILE: &str = "/data/pgbackrest/pgbackrest.pgpass";
+pub const FILE: &str = "/data/pgbackrest/pgbackrest.pgpass";
 /// Updates the file when the mounted password has changed and PostgreSQL accepts it.
 const SCRIPT: &str = include_str!("pgpass.sh");
 

@@ -24,7 +24,8 @@ use super::ports::{
 };
 use super::{
     Environment, bucket_check, direct, first_backup, first_copy, hang, initdb, internal_tls, key_reload,
-    own_image, pgbackrest, pgpass, pre_stop, recovery, repository, server_log, topology, user_name, volume,
+    own_image, pgbackrest, pgpass, pooler_role, pre_stop, recovery, repository, server_log, topology,
+    user_name, volume,
 };
 
 /// Mount path of a shard's backup volume, which is also the `path` in the topology's Database record.
@@ -186,6 +187,9 @@ impl<'a> Pooler<'a> {
             volume_mounts: Some(mounts),
             ..container("pgctld", &self.pool.postgres.image, &self.pool.postgres.resources)
         };
+        if self.shard.pods.has(Feature::PoolerRole) {
+            container = pooler_role::in_pgctld(container, CONFIGURATION_PATH);
+        }
         if self.shard.pods.has(Feature::Watchdog) {
             container = hang::with_watchdog(container, PGCTLD_SOCKET, SOCKET_DIR, &port_text);
         }
@@ -205,7 +209,9 @@ impl<'a> Pooler<'a> {
         } else {
             with_liveness_interval(http_get("/live", PGCTLD_HTTP))
         };
-        if self.shard.pods.has(Feature::PasswordReload) {
+        if self.shard.pods.has(Feature::PoolerRole) {
+            probe = pooler_role::updating(probe, PASSWORD_FILE, &port);
+        } else if self.shard.pods.has(Feature::PasswordReload) {
             probe = pgpass::updating(probe, PASSWORD_FILE, SOCKET_DIR, &port);
         }
         if self.shard.is_backed_up_by_standbys() {
@@ -266,6 +272,9 @@ impl<'a> Pooler<'a> {
         }
         if self.shard.pods.has(Feature::Handovers) {
             container.lifecycle = Some(pre_stop::pooler(POSTGRES, PGDATA));
+        }
+        if self.shard.pods.has(Feature::PoolerRole) {
+            container = pooler_role::in_pooler(container);
         }
         let env = container.env.get_or_insert_default();
         env.extend(self.shared_env());

@@ -17,7 +17,7 @@ use super::job::{REQUEST, RETRIES, Work};
 use super::parameters::CONFIGURATION_PATH;
 use super::pooler::{CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, digest};
 use super::repository::{Repository, SOURCE};
-use super::{Manifest, recovery, volume};
+use super::{Manifest, pooler_role, recovery, volume};
 
 /// The script with all parts of a restore and of a drill.
 const SCRIPT: &str = concat!(
@@ -47,6 +47,9 @@ pub fn restore(shard: &MultiShard, from: &RestoreFrom, source: &Repository) -> V
     work.labels = work.labels.with(REQUEST, &request(from));
     let spec = &shard.spec;
     let own = Repository::of(spec);
+    // Without the shard's parameters, because a Job cannot be changed. The operator adds them later.
+    let mut settings = vec![settings_of_superuser(&StringMap::new())];
+    settings.extend(pooler_role::statements(spec));
     let mut data = container(&work, "data", source, SOURCE, target(from.target.as_ref()));
     data.env.get_or_insert_default().extend([
         env("SOURCE_DATABASE", &literal(from.source(&spec.cluster, &spec.database).1)),
@@ -56,8 +59,7 @@ pub fn restore(shard: &MultiShard, from: &RestoreFrom, source: &Repository) -> V
         env("QUORUM_TYPE", spec.durability_policy.quorum_type()),
         env("COPIES", &DurabilityPolicy::COPIES.to_string()),
         env("POSTGRES_PASSWORD_FILE", PASSWORD_FILE),
-        // Without the shard's parameters, because a Job cannot be changed. The operator adds them later.
-        env("SETTINGS_OF_SUPERUSER", &literal(&settings_of_superuser(&StringMap::new()))),
+        env("SETTINGS_OF_SUPERUSER", &literal(&settings.join(";\n"))),
         env("PG_HBA", &format!("{CONFIGURATION_PATH}/{PG_HBA_FILE}")),
     ]);
     data.volume_mounts.get_or_insert_default().push(volume::mount_read_only(PASSWORD, PASSWORD_PATH));

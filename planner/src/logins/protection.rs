@@ -1,14 +1,20 @@
-//! Statements that every shard gets, with or without roles: the settings of the superuser, and the guard of its keys.
+//! Statements that every shard gets, with or without roles: the settings of its superusers, and the guard of its keys.
 //!
 //! The owner of a database may change the settings with which all sessions in it start, also those of the poolers.
 
 use multigres_crds::resolve::key_bytes;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 use postgres_protocol::escape::escape_literal;
 use serde_json::{Map, Value};
 
 /// The search path of the operator's own statements. Temporary objects would come first if it did not name them.
 pub const SEARCH_PATH: &str = "pg_catalog, pg_temp";
+
+/// The superuser of the poolers. It has connections and settings of its own, so clients cannot disturb the consensus.
+pub const POOLER: &str = "multigres_pooler";
+/// A query that tells if a standby without a primary has replayed all of its WAL.
+pub const HAS_REPLAYED: &str = include_str!("has_replayed.sql");
 
 /// Settings that the superuser does not take from its database, and their values unless they are parameters of the shard.
 const SETTINGS: [(&str, &str); 14] = [
@@ -32,20 +38,50 @@ const SETTINGS: [(&str, &str); 14] = [
     ("idle_in_transaction_session_timeout", "0"),
 ];
 
-/// Statements that give a shard the settings of its superuser and its guard. They write nothing if it has both.
+/// Statements that give a shard the settings of its superuser, the role of its poolers, and its guard. They write nothing
+/// if it has these.
 pub fn protection(shard: &MultiShardSpec) -> String {
-    let statements = [settings_of_superuser(&shard.parameters)].into_iter().chain(guard(shard));
+    let of_poolers = if shard.pods.has(Feature::PoolerRole) {
+        vec![pooler_role(), votes()]
+    } else {
+        vec![pooler_password()]
+    };
+    let statements =
+        [settings_of_superuser(&shard.parameters)].into_iter().chain(of_poolers).chain(guard(shard));
     statements.collect::<Vec<_>>().join(";\n")
 }
 
 /// Statements that keep the settings of a database from its superuser.
 pub fn settings_of_superuser(parameters: &StringMap) -> String {
+    block(&include_str!("settings.sql").replace(":settings", &settings(parameters)))
+}
+
+/// Those settings, as a literal of JSON.
+fn settings(parameters: &StringMap) -> String {
     let value = |(name, default): (&str, &str)| {
         (name.to_owned(), Value::from(parameters.get(name).map_or(default, String::as_str)))
     };
-    let settings = Value::Object(SETTINGS.into_iter().map(value).collect::<Map<_, _>>());
-    let block = include_str!("settings.sql").replace(":settings", &escape_literal(&settings.to_string()));
-    format!("set local search_path = {SEARCH_PATH};\ndo {}", escape_literal(&block))
+    escape_literal(&Value::Object(SETTINGS.into_iter().map(value).collect::<Map<_, _>>()).to_string())
+}
+
+/// Statements that create the role of the poolers, with the password of `postgres`.
+pub fn pooler_role() -> String {
+    let role = include_str!("pooler_role.sql").replace(":settings", &settings(&StringMap::new()));
+    format!("{};\n{}", block(&role), pooler_password())
+}
+
+/// Statements that give that role the password of `postgres`. Data of any revision may have it, from a restore or a downgrade.
+pub fn pooler_password() -> String {
+    block(include_str!("pooler_password.sql"))
+}
+
+/// Statements that correct the votes of standbys. They need the schema that the poolers create.
+fn votes() -> String {
+    block(&include_str!("votes.sql").replace(":has_replayed", HAS_REPLAYED))
+}
+
+fn block(code: &str) -> String {
+    format!("set local search_path = {SEARCH_PATH};\ndo {}", escape_literal(code))
 }
 
 /// The statement for `multigres_shard.owns`. The function runs with the search path of its caller, so even the

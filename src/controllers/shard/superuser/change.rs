@@ -6,12 +6,17 @@
 //!    if the operator is restarted in the middle.
 //! 2. The poolers open spare connections, and PostgreSQL gets the new password.
 //! 3. The connection Secret gets the new password at once.
+//!
+//! Poolers with a role of their own log in without a password, so their pods stay, and the first step is left out.
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Resource, ResourceExt};
+use multigres_crds::kind::StoredObject;
+use multigres_crds::labels;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, SecretKeyReference, Truth};
 use multigres_planner::Reason;
-use multigres_planner::logins::{is_verifier_of, set_password};
+use multigres_planner::logins::{is_verifier_of, pooler_password, set_password};
 use multigres_planner::shard::Wait;
 
 use crate::controllers::child::topology;
@@ -65,11 +70,24 @@ pub async fn review(
 ) -> Option<Change> {
     Some(match accepts(shard, cx, password).await.transpose()? {
         Err(trouble) => Change::Blocked(Some(trouble)),
-        Ok(true) if is_new && !is_recorded(shard, secret) => Change::Unrecorded,
+        Ok(true) if is_new && needs_restart(shard, cx) && !is_recorded(shard, secret) => Change::Unrecorded,
         Ok(true) => Change::Done,
         Ok(false) if is_usable(password) => Change::Possible(password.to_owned()),
         Ok(false) => Change::Blocked(Some(mismatch(shard, UNUSABLE, true))),
     })
+}
+
+/// True if a pod reads the password only when it starts.
+fn needs_restart(shard: &MultiShard, cx: &Context) -> bool {
+    let selector = labels::Labels::of_shard(&shard.spec.names()).selector();
+    let pods = cx.objects.labeled(shard.namespace_str(), "Pod", &selector);
+    !shard.spec.pods.has(Feature::PoolerRole)
+        || pods.iter().any(|(_, pod)| !pod.has_label(labels::POOLER_ROLE, "true"))
+}
+
+async fn set(shard: &MultiShard, cx: &Context, password: &str) -> Result<(), Trouble> {
+    let statements = format!("{};\n{}", set_password(SUPERUSER, password), pooler_password());
+    topology::execute(shard, cx, statements).await.map(drop)
 }
 
 fn is_recorded(shard: &MultiShard, secret: &Secret) -> bool {
@@ -89,16 +107,16 @@ pub async fn apply(
     secret: &Secret,
     password: &str,
 ) -> Result<bool, Trouble> {
-    if !is_recorded(shard, secret) {
-        record(shard, cx, secret);
-        return Ok(false);
+    let mut note = format!("PostgreSQL has the password of Secret {}", secret.name_any());
+    if needs_restart(shard, cx) {
+        if !is_recorded(shard, secret) {
+            record(shard, cx, secret);
+            return Ok(false);
+        }
+        cx.topology.open_connections(&topology::of_shard(shard, cx).await?, &shard.spec).await;
+        note += ": pods are replaced one at a time, because they read it only when they start";
     }
-    cx.topology.open_connections(&topology::of_shard(shard, cx).await?, &shard.spec).await;
-    topology::execute(shard, cx, set_password(SUPERUSER, password)).await?;
-    let note = format!(
-        "PostgreSQL has the password of Secret {}: pods are replaced one at a time, because they read it only when they start",
-        secret.name_any()
-    );
+    set(shard, cx, password).await?;
     cx.events.normal(&shard.object_ref(&()), EventReason::PasswordChanged, note).await;
     Ok(true)
 }
@@ -116,7 +134,7 @@ pub async fn revert_manual_change(shard: &MultiShard, cx: &Context) {
     let Some(password) = cx.shards.with(shard, |known| known.password.to_compare(&verifier)) else { return };
     if is_verifier_of(&verifier, &password) {
         cx.shards.with(shard, |known| known.password.record_match(verifier));
-    } else if topology::execute(shard, cx, set_password(SUPERUSER, &password)).await.is_ok() {
+    } else if set(shard, cx, &password).await.is_ok() {
         let note = format!(
             "The password of {SUPERUSER} was changed in PostgreSQL and reverted; to change it, edit Secret {}",
             shard.spec.password.secret_key_ref.name
