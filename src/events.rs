@@ -21,17 +21,21 @@ pub enum EventReason {
     Released,
     /// The cluster is no longer stalled.
     Resumed,
-    /// The pod of a primary is terminating or accepts no connection, and an orchestrator was asked to elect another one.
+    /// The primary does not lead, and the operator elects another one. The message has the reason.
     FailoverTriggered,
+    /// An election had no winner, and is repeated. The message has the reason.
+    ElectionFailed,
     /// The primary hands over to a standby, while statements wait. The message has the reason.
     HandoverStarted,
-    /// A handover failed. If the primary had stopped, the orchestrators elect one. After three failures, a rollout evicts
+    /// A handover failed. If the primary had stopped, an election follows. After three failures, a rollout evicts
     /// the primary instead.
     HandoverFailed,
     /// Another instance became the primary.
     PrimaryChanged,
     /// An instance was rewound to the primary, which it did not follow.
     InstanceRewound,
+    /// A rewind discarded WAL that the primary does not have. The message says where it is kept.
+    WalDiscarded,
     /// An instance does not follow the primary and could not be rewound.
     RewindFailed,
     /// The volume of an instance is recreated from the backup, because a rewind did not help.

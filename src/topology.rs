@@ -12,12 +12,12 @@ mod backups;
 mod client;
 mod cohort;
 mod credentials;
+mod election;
 mod error;
 mod etcd;
 mod handover;
 mod members;
 pub mod merge;
-mod orch;
 mod owner;
 mod poolers;
 mod prefix;
@@ -30,11 +30,12 @@ mod root;
 mod rpc;
 mod sql;
 mod tenant;
+mod term;
 #[cfg(test)]
 pub(crate) mod testing;
 
 use std::collections::BTreeSet;
-
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -45,6 +46,7 @@ use multigres_planner::backup::survey::Survey;
 pub use backups::{Archiver, BackupOrder, Run, SurveyOrder};
 pub use client::Client;
 pub use credentials::{ClientCredentials, ComponentTls};
+pub use election::ElectionOrder;
 pub use error::Error;
 pub use etcd::Etcd;
 pub use handover::{DirectClients, HandoverOrder};
@@ -206,7 +208,7 @@ pub trait Topology: Send + Sync + 'static {
     }
 
     /// Makes a standby the primary. Returns its pod, or the reason why this failed. Dropping the future leaves the
-    /// shard without a primary until its orchestrators elect one.
+    /// shard without a primary until an election.
     ///
     /// The primary first writes a checkpoint, so that it has little left to write while statements wait. The handover
     /// waits for it until `hurry` is ready.
@@ -221,14 +223,30 @@ pub trait Topology: Send + Sync + 'static {
         Err(Error::Absent.to_string())
     }
 
-    /// Repeats an election that has left its winner half promoted. Returns the reason if this fails.
-    async fn finish_promotion(
+    /// Elects a primary. Returns its pod, None if the election is no longer needed, or the reason why it has failed.
+    async fn elect(
         &self,
         _global: &Access,
         _shard: &MultiShardSpec,
-        _order: &HandoverOrder,
-    ) -> Result<(), String> {
+        _order: &ElectionOrder,
+        _clients: &dyn DirectClients,
+    ) -> Result<Option<String>, String> {
         Err(Error::Absent.to_string())
+    }
+
+    /// Returns once a pooler accepts no connection.
+    async fn until_unreachable(&self, _pooler: SocketAddr) {
+        std::future::pending::<()>().await;
+    }
+
+    /// Like [`Self::execute`], on one instance, which may be a standby.
+    async fn query(
+        &self,
+        _global: &Access,
+        _pooler: &Id,
+        _statements: String,
+    ) -> Result<Option<String>, Error> {
+        Err(Error::Absent)
     }
 
     /// The contents of a shard's repository, as its primary sees them.
@@ -283,13 +301,6 @@ pub trait Topology: Send + Sync + 'static {
 
     /// Lets all poolers of a shard open spare connections to PostgreSQL, before the password of the superuser changes.
     async fn open_connections(&self, _global: &Access, _shard: &MultiShardSpec) {}
-
-    /// Makes an orchestrator of a cell handle a failed primary now, without its usual delay. Returns the problems
-    /// that remain, or None if the orchestrator received the call but did not answer. Call it again until there are
-    /// none. If an error is returned, no orchestrator of the cell has received the call.
-    async fn trigger_recovery(&self, _global: &Access, _cell: &str) -> Result<Option<Vec<String>>, Error> {
-        Err(Error::Absent)
-    }
 }
 
 /// Address and credentials of a topology, and credentials of the components that are registered there.

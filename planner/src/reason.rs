@@ -28,7 +28,7 @@ pub enum Reason {
     Unavailable,
     /// The operator cannot determine if a component is available; the message names it.
     Unknown,
-    /// A child is not ready, for a reason that this version of the operator does not know.
+    /// A child is not ready; the message names it. With `Available`, clients are still served.
     ChildNotReady,
     /// The cluster has no database, so the orchestrator does not run.
     NoDatabases,

@@ -18,6 +18,8 @@ pub struct Roles {
     /// The pod that the standbys know as their primary, and its term, if it accepts no connection and no election has
     /// begun. A busy pooler still accepts connections.
     pub lost_primary: Option<(String, i64)>,
+    /// Set if the primary of the newest rule does not lead, and enough voters answer to elect another one.
+    pub vacancy: Option<Vacancy>,
     /// The latest term for which a pooler has promised an orchestrator to wait. It is later than `term` while a new
     /// primary is being elected, and after an election that failed.
     pub promised: Option<i64>,
@@ -34,6 +36,40 @@ pub struct Roles {
     pub unseen: Vec<String>,
 }
 
+/// A shard whose primary does not lead.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Vacancy {
+    /// The pod of that primary. Empty if it is no longer registered.
+    pub primary: String,
+    /// Its term.
+    pub term: i64,
+    /// The state of that primary.
+    pub failure: Failure,
+    /// True if no voter has heard from it for some seconds. Otherwise only the operator may be cut off from it.
+    pub is_confirmed: bool,
+    /// The pods of the members of the cohort that can vote.
+    pub voters: Vec<String>,
+    /// The latest term for which an orchestrator has begun an election.
+    pub rival: Option<i64>,
+}
+
+/// The state of a primary that does not lead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+pub enum Failure {
+    /// Its pooler accepts no connection.
+    #[strum(to_string = "it accepts no connection")]
+    Unreachable,
+    /// Its PostgreSQL does not run, starts, or does not answer.
+    #[strum(to_string = "its PostgreSQL does not answer")]
+    Down,
+    /// It runs as a standby.
+    #[strum(to_string = "it has stepped down")]
+    Resigned,
+    /// It runs, but its standbys have promised a later term.
+    #[strum(to_string = "an unfinished election has left it without standbys")]
+    Deserted,
+}
+
 /// A pooler of a shard.
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -46,8 +82,8 @@ pub struct PoolerState {
     pub is_lost: bool,
     /// True if it is a reader, which the orchestrators do not see.
     pub is_reader: bool,
-    /// True if it was not told about the current primary, and no orchestrator will do so: it is a reader, or it streams
-    /// from another instance.
+    /// True if it was not told about the current primary, and no orchestrator will do so: it is a reader, or it follows
+    /// another instance.
     pub is_astray: bool,
     /// True if it streams from the primary.
     pub streaming: bool,

@@ -1,7 +1,7 @@
 //! The arbiter of a shard: [`decide`] gets one [`ShardState`] and one [`ShardMemory`], and returns at most one
 //! [`Action`].
 //!
-//! `recover`, `handover`, `readers`, `cohort`, `repair`, `password`, `rollout` and `backup` only propose actions. Each
+//! `election`, `recover`, `handover`, `astray`, `cohort`, `repair`, `password`, `rollout` and `backup` only propose actions. Each
 //! asks [`may_go`] before it proposes to disrupt an instance.
 
 mod action;
@@ -9,6 +9,7 @@ mod astray;
 mod backup;
 mod cohort;
 mod decide;
+mod election;
 mod handover;
 mod memory;
 mod password;

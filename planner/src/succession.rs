@@ -1,8 +1,8 @@
-//! Decides who may become the primary in a handover.
+//! Decides who may become the primary in a handover or an election.
 //!
 //! The operator first recruits the members of the cohort for a new term: each promises to follow no primary of an
 //! earlier one, and reports its position in the WAL. A pooler promotes its PostgreSQL without checking positions or
-//! quorums. So only [`successor`] keeps a handover from losing commits.
+//! quorums. So only [`successor`] keeps them from losing commits.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -43,6 +43,16 @@ pub enum Refusal {
     OtherRule,
 }
 
+/// True if the recruited voters can acknowledge commits, and the others cannot.
+pub fn can_elect(cohort: &[Voter], policy: DurabilityPolicy) -> bool {
+    let is_quorum = |recruited: bool| {
+        let voters = cohort.iter().filter(|voter| voter.recruited.is_some() == recruited);
+        let cells: Vec<&String> = voters.map(|voter| &voter.cell).collect();
+        policy.is_met_by(cells.len(), cells.iter().collect::<BTreeSet<_>>().len())
+    };
+    is_quorum(true) && !is_quorum(false)
+}
+
 /// The voter that may become the primary: the wanted one if nobody is ahead of it. `rule` is the one that names the
 /// `cohort`.
 pub fn successor<'v>(
@@ -51,12 +61,7 @@ pub fn successor<'v>(
     policy: DurabilityPolicy,
     wanted: &str,
 ) -> Result<&'v Voter, Refusal> {
-    let is_quorum = |recruited: bool| {
-        let voters = cohort.iter().filter(|voter| voter.recruited.is_some() == recruited);
-        let cells: Vec<&String> = voters.map(|voter| &voter.cell).collect();
-        policy.is_met_by(cells.len(), cells.iter().collect::<BTreeSet<_>>().len())
-    };
-    if !is_quorum(true) || is_quorum(false) {
+    if !can_elect(cohort, policy) {
         return Err(Refusal::TooFew);
     }
     let newest = cohort.iter().min_by_key(|voter| (Reverse(voter.recruited), voter.pod != wanted));

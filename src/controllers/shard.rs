@@ -10,6 +10,7 @@ mod extensions;
 mod failover;
 mod import;
 mod job_message;
+mod joined;
 mod logins;
 mod memory;
 mod notices;
@@ -42,7 +43,6 @@ impl Child for MultiShard {
 
     async fn pass(&self, cx: &Arc<Context>, pass: &mut Pass<'_>) -> (Findings, Report) {
         let mut seen = observe::observe(self, cx, pass.built).await;
-        failover::on_roles(cx, self, &seen.state.roles);
         let decision = cx.shards.with(self, |known| decide(&mut seen.state, &mut known.planner));
         let done = act::act(self, cx, pass, &mut seen, &decision).await;
         status::report(self, cx, seen, decision, done).await
@@ -68,9 +68,8 @@ impl Child for MultiShard {
 }
 
 /// Handles a change of an object before any controller is triggered. If a pod ends, the backups that need it are
-/// cancelled, and a failover starts.
-pub fn on_change(cx: &Arc<Context>, change: &Change) {
+/// cancelled.
+pub fn on_change(cx: &Context, change: &Change) {
     cx.shards.backups.on_change(change);
-    failover::on_change(cx, change);
     cx.shards.readiness.on_change(change, cx.clock.moment());
 }

@@ -227,7 +227,7 @@ const OF_SHARDS: [ObjectFamily<ObservedShard>; 8] = [
         Gauge,
         |shard| shard.status_with_data().and(shard.facts.joined),
     ),
-    ("failovers_triggered", "Failovers for which the operator called an orchestrator", Counter, |shard| {
+    ("failovers_triggered", "Failovers for which the operator began an election", Counter, |shard| {
         Some(shard.facts.failovers)
     }),
     (

@@ -1,25 +1,31 @@
-//! The client of the topology. It reads records from etcd, and asks poolers and orchestrators for their state.
+//! The client of the topology. It reads records from etcd, and asks poolers for their state.
 //!
 //! It keeps no connections. Calls are rare, and addresses, certificates and members may change in between.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::{BoxFuture, join_all};
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, Truth};
-use tokio::time::{Instant, sleep};
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::cohort::CohortLeader;
 use super::desired::{database_key, pooler_key};
-use super::handover::{DirectClients, Handover, HandoverOrder, finish_promotion};
+use super::election::{ElectionOrder, elect};
+use super::handover::{DirectClients, Handover, HandoverOrder};
+use super::poolers::LoginFailure;
 use super::proto::multigres::{Cell, Id, MultiPooler, Status, StatusResponse};
 use super::records::{Record, decode};
 use super::registered::Registered;
-use super::roles::{ObservedPooler, cohort_leader, roles};
+use super::roles::{ObservedPooler, cohort_leader, roles, vacancy};
+use super::rpc::BOUND;
 use super::{
     Access, Archiver, BackupOrder, Error, EtcdState, Expiry, MemberChange, RecordWrite, Roles, Run,
-    StoredBackup, Survey, SurveyOrder, Topology, backups, orch, poolers, prefix, readers, repair, root, sql,
+    StoredBackup, Survey, SurveyOrder, Topology, backups, poolers, prefix, readers, repair, root, sql,
 };
 
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
@@ -28,6 +34,15 @@ const TRANSACTION: Duration = Duration::from_secs(15);
 const CHECKPOINT: Duration = Duration::from_mins(2);
 /// Longest time for which a handover waits until all standbys are in the cohort.
 const REJOINING: Duration = Duration::from_secs(3);
+/// Interval and time limit of the probes of a primary.
+const PROBE: Duration = Duration::from_secs(1);
+
+/// True if a standby's stream is silent. The pooler of a primary writes a heartbeat each second.
+const IS_QUIET: &str = "select not exists (select from pg_catalog.pg_stat_wal_receiver \
+                        where status = 'streaming' and pg_catalog.now() - last_msg_receipt_time < '3 s')";
+/// True if a standby was started with a wrong password. See `pooler_role/pgpass.sh`.
+const HAS_WRONG_PASSWORD: &str =
+    "select pg_catalog.pg_read_file('/data/pgbackrest/pgbackrest.pgpass.wrong', 0, 0, true) is not null";
 
 /// A client of running Multigres components.
 #[derive(Clone, Copy, Debug, Default)]
@@ -59,7 +74,22 @@ async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> (Vec<Observ
             }
         }
     }
-    (join_all(registered.into_iter().map(ask)).await, unseen)
+    let poolers = join_all(registered.into_iter().map(ask)).await;
+    let is_vacant = vacancy(&poolers, shard.durability_policy).is_some();
+    (join_all(poolers.into_iter().map(|observed| ask_standby(observed, shard, is_vacant))).await, unseen)
+}
+
+/// Asks a standby what its status does not tell: if it still hears a primary that seems to have failed, or why it does not
+/// stream.
+async fn ask_standby(observed: ObservedPooler, shard: &MultiShardSpec, is_vacant: bool) -> ObservedPooler {
+    if is_vacant && observed.streams() {
+        let is_quiet = sql::confirms(observed.record(), IS_QUIET).await;
+        return observed.quiet(is_quiet);
+    }
+    let is_locked_out = shard.pods.has(Feature::PoolerRole)
+        && observed.fails_to_stream()
+        && sql::confirms(observed.record(), HAS_WRONG_PASSWORD).await;
+    if is_locked_out { observed.with_login_failure(Some(LoginFailure::WrongPassword)) } else { observed }
 }
 
 /// Asks a pooler for its status. If it does not answer, or cannot log in to PostgreSQL, looks for the reason.
@@ -81,21 +111,6 @@ async fn ask(pooler: Registered<MultiPooler>) -> ObservedPooler {
 async fn remove_from_cohort(global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {
     let (poolers, _) = observe_poolers(global, shard).await;
     leader_of(&poolers)?.remove(pooler).await
-}
-
-/// Calls one orchestrator of the cell. Each one is tried until a call arrives, because its pod may run without it.
-/// Two orchestrators that handle the same failure would replace each other's primaries.
-async fn trigger_recovery(global: &Access, cell: &str) -> Result<Option<Vec<String>>, Error> {
-    let mut result = Err(Error::NotRegistered { what: format!("an orchestrator of cell {cell}") });
-    let records = global.cell(cell).await?.list("orchs", "/Orch").await?;
-    for orch in Registered::orchs(records, global, cell).await? {
-        match orch::trigger_recovery_now(&orch).await {
-            Ok(problems) => return Ok(Some(problems)),
-            Err(error) if error.may_be_at_work() => return Ok(None),
-            Err(error) => result = Err(error),
-        }
-    }
-    result
 }
 
 /// Rewinds a pooler, but only while the shard still has the same primary, and the pooler is a standby.
@@ -125,14 +140,17 @@ async fn hand_over(
     clients: &dyn DirectClients,
 ) -> Result<String, String> {
     let (poolers, _) = observe_poolers(global, shard).await;
-    Handover::of(&poolers, order)?;
+    let first = Handover::of(&poolers, order)?;
     let primary = leader_of(&poolers).map_err(|error| error.to_string())?;
-    let checkpoint = tokio::select! {
-        written = sql::execute(primary.pooler, "checkpoint".to_owned(), CHECKPOINT) => written.map_err(|error| error.to_string()),
-        () = hurry => Err("the pod of the primary terminates".to_owned()),
+    let preparation = async {
+        if let Err(error) = sql::execute(primary.pooler, "checkpoint".to_owned(), CHECKPOINT).await {
+            tracing::warn!(%error, "the handover begins without a checkpoint");
+        }
+        first.await_replay().await
     };
-    if let Err(error) = checkpoint {
-        tracing::warn!(error, "the handover begins without a checkpoint");
+    tokio::select! {
+        prepared = preparation => prepared?,
+        () = hurry => tracing::warn!("the handover begins unprepared, because the pod of the primary terminates"),
     }
     // An orchestrator that has not reached a new pod yet removes it from the cohort, and the others add it again.
     let deadline = Instant::now() + REJOINING;
@@ -325,13 +343,27 @@ impl Topology for Client {
         hand_over(global, shard, order, hurry, clients).await
     }
 
-    async fn finish_promotion(
+    async fn elect(
         &self,
         global: &Access,
         shard: &MultiShardSpec,
-        order: &HandoverOrder,
-    ) -> Result<(), String> {
-        finish_promotion(&observe_poolers(global, shard).await.0, order, shard.durability_policy).await
+        order: &ElectionOrder,
+        clients: &dyn DirectClients,
+    ) -> Result<Option<String>, String> {
+        elect(&observe_poolers(global, shard).await.0, order, shard.durability_policy, clients).await
+    }
+
+    async fn until_unreachable(&self, pooler: SocketAddr) {
+        loop {
+            sleep(PROBE).await;
+            if !matches!(timeout(PROBE, TcpStream::connect(pooler)).await, Ok(Ok(_))) {
+                return;
+            }
+        }
+    }
+
+    async fn query(&self, global: &Access, pooler: &Id, statements: String) -> Result<Option<String>, Error> {
+        sql::in_session(&global.pooler(pooler).await?, None, statements, BOUND).await
     }
 
     async fn survey(
@@ -381,9 +413,5 @@ impl Topology for Client {
     async fn open_connections(&self, global: &Access, shard: &MultiShardSpec) {
         let (poolers, _) = observe_poolers(global, shard).await;
         join_all(poolers.iter().map(|observed| sql::open_connections(observed.record()))).await;
-    }
-
-    async fn trigger_recovery(&self, global: &Access, cell: &str) -> Result<Option<Vec<String>>, Error> {
-        trigger_recovery(global, cell).await
     }
 }

@@ -2,12 +2,11 @@
 //!
 //! Only a [`Registered`] can be called, and only this file creates one: for a pod of the tenant.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::ops::Deref;
 
 use super::credentials::ComponentTls;
-use super::proto::multigres::{MultiOrch, MultiPooler};
+use super::proto::multigres::MultiPooler;
 use super::rpc::GrpcPeer;
 use super::tenant::Host;
 use super::{Access, Error};
@@ -22,17 +21,6 @@ pub struct Registered<R> {
     tls: Option<ComponentTls>,
 }
 
-impl<R> Registered<R> {
-    fn at(&self, hostname: &str, ports: &BTreeMap<String, i32>) -> Result<GrpcPeer, Error> {
-        let ip = self.ip.ok_or_else(|| Error::Unreachable {
-            address: hostname.to_owned(),
-            why: "its pod does not run".to_owned(),
-            sent: false,
-        })?;
-        GrpcPeer::registered(ip, ports, self.tls.as_ref())
-    }
-}
-
 impl Registered<MultiPooler> {
     /// A pooler, if it belongs to the tenant.
     pub fn pooler(record: MultiPooler, access: &Access) -> Option<Self> {
@@ -42,24 +30,12 @@ impl Registered<MultiPooler> {
 
     /// The gRPC server of a pooler.
     pub fn peer(&self) -> Result<GrpcPeer, Error> {
-        self.at(&self.hostname, &self.port_map)
-    }
-}
-
-impl Registered<MultiOrch> {
-    /// The orchestrators in a cell that belong to the tenant and run.
-    pub async fn orchs(records: Vec<MultiOrch>, access: &Access, cell: &str) -> Result<Vec<Self>, Error> {
-        let own = access.tenant.pods.orchestrators(cell).await?;
-        let orch = |record: MultiOrch| {
-            let ip = record.hostname.parse().ok().filter(|ip| own.contains(ip))?;
-            Some(Self { record, ip: Some(ip), tls: access.components.clone() })
-        };
-        Ok(records.into_iter().filter_map(orch).collect())
-    }
-
-    /// The gRPC server of an orchestrator.
-    pub fn peer(&self) -> Result<GrpcPeer, Error> {
-        self.at(&self.hostname, &self.port_map)
+        let ip = self.ip.ok_or_else(|| Error::Unreachable {
+            address: self.hostname.clone(),
+            why: "its pod does not run".to_owned(),
+            sent: false,
+        })?;
+        GrpcPeer::registered(ip, &self.port_map, self.tls.as_ref())
     }
 }
 

@@ -3,12 +3,15 @@
 //! Pure. The registrations are not enough: a recreated old primary registers as a primary, although there is another
 //! one. The consensus decides, and every pooler knows the part of it that is stored in its PostgreSQL.
 
+mod vacancy;
+
 use std::collections::BTreeMap;
 
 use multigres_crds::v1alpha1::{DurabilityPolicy, Truth};
 use multigres_planner::roles::{HiddenFault, PoolerId, PoolerState, Role, Roles};
 use multigres_planner::succession::{MAX_LAG, Position, lsn};
 
+pub use self::vacancy::{OPERATOR, ballots, newest_rule, vacancy};
 use super::cohort::CohortLeader;
 use super::poolers::LoginFailure;
 use super::proto::multigres::id::ComponentType;
@@ -32,6 +35,7 @@ impl From<Id> for PoolerId {
 
 /// A registered pooler and its answer.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct ObservedPooler {
     record: Registered<MultiPooler>,
     answer: Option<StatusResponse>,
@@ -39,6 +43,8 @@ pub struct ObservedPooler {
     is_locked_up: bool,
     is_unreachable: bool,
     is_of_other_version: bool,
+    /// True if it streams, but is known to have got no message for some seconds.
+    is_quiet: bool,
 }
 
 impl ObservedPooler {
@@ -54,6 +60,7 @@ impl ObservedPooler {
             is_locked_up: false,
             is_unreachable: false,
             is_of_other_version: false,
+            is_quiet: false,
         }
     }
 
@@ -75,6 +82,23 @@ impl ObservedPooler {
     /// Notes if it answers only to the names of a later version.
     pub fn of_other_version(self, is_of_other_version: bool) -> Self {
         Self { is_of_other_version, ..self }
+    }
+
+    /// Notes if its stream has carried no message for some seconds.
+    pub fn quiet(self, is_quiet: bool) -> Self {
+        Self { is_quiet, ..self }
+    }
+
+    /// True if it runs as a standby and has a primary, but does not stream.
+    pub fn fails_to_stream(&self) -> bool {
+        !self.source().is_empty() && !self.streams()
+    }
+
+    /// True if its pooler refuses queries once it is recruited, because it is or was a primary.
+    pub fn is_demoted_by_vote(&self) -> bool {
+        self.is_promoted()
+            || self.claims_to_lead()
+            || self.record.serving_status() != PoolerServingStatus::Serving
     }
 
     /// The registration.
@@ -168,7 +192,7 @@ impl ObservedPooler {
     /// True if it follows another instance than the primary, and no orchestrator notices. A former primary passes WAL
     /// on, but no acknowledgments.
     pub fn is_astray(&self, primary: &Self) -> bool {
-        let is_unnoticed = self.record.is_reader() || (self.streams() && !self.source().is_empty());
+        let is_unnoticed = self.record.is_reader() || !self.source().is_empty();
         is_unnoticed && self.rule().is_some() && self.source() != primary.record.hostname
     }
 
@@ -261,6 +285,7 @@ pub fn roles(
         written: leader.and_then(ObservedPooler::position).map(|position| position.lsn),
         subterm: leader.and_then(|leader| leader.rule()?.rule_number).map_or(0, |rule| rule.leader_subterm),
         lost_primary: lost_primary(poolers),
+        vacancy: vacancy(poolers, durability),
         promised: poolers.iter().filter_map(ObservedPooler::promised).max(),
         serving_writes,
         initialized: initialized(poolers, &unseen),
@@ -327,7 +352,7 @@ fn leader(poolers: &[ObservedPooler]) -> Option<&ObservedPooler> {
 
 /// See [`Roles::lost_primary`].
 fn lost_primary(poolers: &[ObservedPooler]) -> Option<(String, i64)> {
-    let newest = poolers.iter().filter_map(ObservedPooler::rule).max_by_key(|rule| rule.rule_number)?;
+    let newest = newest_rule(poolers)?;
     let term = term(newest.rule_number?);
     let lost = poolers.iter().find(|one| one.is_unreachable && one.record.id == newest.leader_id)?;
     poolers.iter().all(|one| one.promised() <= Some(term)).then(|| (lost.record.pod().to_owned(), term))

@@ -1,4 +1,4 @@
-//! Calls to etcd, poolers and orchestrators. Each has a time limit, and its errors name the server that did not
+//! Calls to etcd and poolers. Each has a time limit, and its errors name the server that did not
 //! answer.
 
 use std::collections::BTreeMap;

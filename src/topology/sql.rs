@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use multigres_planner::logins::SEARCH_PATH;
+use multigres_planner::logins::{POOLER, SEARCH_PATH};
 
 use super::proto::multigres::{
     ExecuteOptions, ExecuteQueryRequest, ExecuteQueryResponse, MultiPooler, PoolerType, Target,
@@ -20,6 +20,8 @@ const EXECUTE_QUERY: [&str; 2] = [
 
 /// Longest duration of a script.
 const SCRIPT: Duration = Duration::from_secs(30);
+/// Time after which a quick query counts as waiting behind the clients of `postgres`.
+const CROWDED: Duration = Duration::from_secs(1);
 /// Number of connections that a pooler opens in advance. To check logins, it never opens more than these.
 const SPARE: usize = 5;
 /// Keeps a connection busy for long enough that the next query needs another one.
@@ -51,11 +53,16 @@ pub async fn execute(
 /// last line. Both pass through a file.
 pub async fn shell(pooler: &Registered<MultiPooler>, script: &str, file: &str) -> Result<String, Error> {
     let program = format!("(\n{script}\n) >{file} 2>&1; echo $? >>{file}");
-    let program = program.replace('\\', r"\\").replace('\'', "''");
-    in_session(pooler, None, format!("copy (select where false) to program E'{program}'"), SCRIPT).await?;
+    let program = literal(&program);
+    in_session(pooler, None, format!("copy (select where false) to program {program}"), SCRIPT).await?;
     let output =
         in_session(pooler, None, format!("select pg_catalog.pg_read_file('{file}')"), SCRIPT).await?;
     Ok(output.unwrap_or_default())
+}
+
+/// A text as a constant of SQL.
+pub fn literal(text: &str) -> String {
+    format!("E'{}'", text.replace('\\', r"\\").replace('\'', "''"))
 }
 
 /// Ends the sessions of direct clients that have at least an age, unless the instance is a primary.
@@ -68,20 +75,38 @@ pub async fn end_sessions_on_standby(standby: &Registered<MultiPooler>, age: Dur
     in_session(standby, None, query, BOUND).await.map(drop)
 }
 
-async fn in_session(
+/// Runs a quick query on any instance. If clients have all connections of `postgres`, it uses those of the pooler's own role.
+pub async fn ask(pooler: &Registered<MultiPooler>, query: &str) -> Result<String, Error> {
+    let mut answer = run(pooler, request(None, "", query.to_owned()), CROWDED).await;
+    if answer.as_ref().is_err_and(|error| !error.is_unsent()) {
+        answer = run(pooler, request(None, POOLER, query.to_owned()), CROWDED).await.or(answer);
+    }
+    Ok(answer?.unwrap_or_default())
+}
+
+/// True if a quick query is known to say so.
+pub async fn confirms(pooler: &Registered<MultiPooler>, query: &str) -> bool {
+    ask(pooler, query).await.is_ok_and(|answer| answer == "t")
+}
+
+/// Runs statements as `postgres`. Without a target, the instance may have any role.
+pub async fn in_session(
     pooler: &Registered<MultiPooler>,
     target: Option<Target>,
     query: String,
     bound: Duration,
 ) -> Result<Option<String>, Error> {
+    run(pooler, request(target, "", query), bound).await
+}
+
+fn request(target: Option<Target>, user: &str, query: String) -> ExecuteQueryRequest {
     // A `set` among the statements would hide the result, because a pooler returns only the first one.
     let session_settings = SESSION.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
-    run(
-        pooler,
-        ExecuteQueryRequest { query, target, options: Some(ExecuteOptions { session_settings }) },
-        bound,
-    )
-    .await
+    ExecuteQueryRequest {
+        query,
+        target,
+        options: Some(ExecuteOptions { session_settings, user: user.to_owned() }),
+    }
 }
 
 /// True if a standby streams from a primary. This costs its pooler much less than its status.

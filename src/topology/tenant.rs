@@ -6,10 +6,9 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use multigres_crds::{address, names};
 
-use super::{Error, EtcdMember, Owner};
+use super::{EtcdMember, Owner};
 
 /// Number of characters of a cluster's name with which even shortened names of its objects begin.
 const COMMON_PREFIX: usize = 32;
@@ -30,13 +29,9 @@ pub struct Tenant {
 }
 
 /// The pods in a tenant's namespace, as the API server has them.
-#[async_trait]
 pub trait Pods: Send + Sync {
     /// The name of the cluster of an instance's pod, and its address while it has one. None if there is no such pod.
     fn instance(&self, name: &str) -> Option<(String, Option<IpAddr>)>;
-
-    /// The addresses of the tenant's orchestrators in a cell.
-    async fn orchestrators(&self, cell: &str) -> Result<Vec<IpAddr>, Error>;
 }
 
 /// The pod behind the host name of a pooler.

@@ -5,7 +5,7 @@ use std::fmt;
 use k8s_openapi::jiff::Timestamp;
 
 use super::{BackupStep, Outdated, Pod};
-use crate::roles::HiddenFault;
+use crate::roles::{HiddenFault, Vacancy};
 
 /// An action that disrupts or occupies instances. Texts in the variants are names of pods.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,6 +27,13 @@ pub enum Action {
         to: String,
         /// The reason.
         cause: Cause,
+    },
+    /// Replaces a primary that does not lead.
+    Elect {
+        /// The state of the shard, which the election checks again.
+        vacancy: Vacancy,
+        /// The voter that wins unless another one has more WAL.
+        to: String,
     },
     /// Repeats the election of a half-promoted instance.
     Reelect(String),
@@ -104,6 +111,8 @@ pub enum Cause {
     Requested(Timestamp),
     /// It is the primary, and another pool is preferred.
     NotPreferred,
+    /// It is the primary, and the archive has a later timeline, which restores would follow.
+    Timeline,
     /// It is the primary, and must go for this reason, but cannot hand over.
     Unhanded(Box<Cause>),
 }
@@ -196,6 +205,7 @@ impl fmt::Display for Cause {
             Self::Stopped => "its PostgreSQL has not run for a minute, and without it no primary is elected",
             Self::Deadlocked => "its pooler is deadlocked, and does nothing until it is restarted",
             Self::Outdated(Outdated::Template) => "its template has changed",
+            Self::Outdated(Outdated::Role) => "it was started before its data had the role of the poolers",
             Self::Outdated(Outdated::Image(container)) => {
                 return write!(f, "the image of its container {container} was changed by somebody else");
             }
@@ -207,6 +217,9 @@ impl fmt::Display for Cause {
             Self::Drained => "it terminates",
             Self::Requested(_) => "a switchover was requested",
             Self::NotPreferred => "another pool is preferred for the primary",
+            Self::Timeline => {
+                "restores would follow the timeline of an abandoned promotion, until a later one begins"
+            }
             Self::Unhanded(cause) => {
                 return write!(f, "{cause}; no handover is possible, so statements may fail");
             }

@@ -21,6 +21,7 @@ pub const SILENCE: Duration = Duration::from_mins(45);
 
 /// The backups of a shard.
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Backups {
     /// The unfinished requests, in any order.
     pub requests: Vec<BackupRequest>,
@@ -32,6 +33,8 @@ pub struct Backups {
     pub is_urgent: bool,
     /// True until another location of the backups has its first one.
     pub is_moving: bool,
+    /// True if the archive has a later timeline than the present primary.
+    pub is_misled: bool,
     /// Number of WAL files that the primary has yet to archive. None if there are none, or if it has made no progress with
     /// them for ten minutes.
     pub backlog: Option<u32>,

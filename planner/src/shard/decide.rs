@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{
     Action, Activity, Answer, BackupWait, Departure, ShardMemory, ShardState, Wait, astray, backup, cohort,
-    handover, password, recover, repair, rollout,
+    election, handover, password, recover, repair, rollout,
 };
 use crate::roles::Roles;
 
@@ -29,6 +29,8 @@ pub struct Decision {
     pub backup_wait: Option<BackupWait>,
     /// The state of a requested switchover.
     pub switchover: Option<Answer>,
+    /// An instance that no rewind has mended, and whose volume only a person may delete. That is safe now.
+    pub beyond_repair: Option<String>,
     /// Progress of changes to the pods, which the upkeep of backups must not disturb.
     pub activity: Activity,
     /// The last proven roles, if the status should show them because a pooler is too busy to answer.
@@ -69,6 +71,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
     // The order of precedence. Writes come first, then copies, then what people have asked for. A rollout comes before
     // a backup that is not urgent, but lets one start in each pass in which it has no step, once that has waited for long.
     decision.action = memory.choose([
+        election::propose(shard, memory),
         repair::of_deadlocked(shard, memory),
         recover::of_half_promoted(shard, memory),
         recover::propose(shard, memory),
@@ -77,6 +80,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
         cohort::propose(shard, memory),
         astray::propose(shard, memory),
         repair::propose(shard, memory),
+        handover::to_later_timeline(shard, memory),
         password.clone().and_then(Result::ok),
         backup.clone().and_then(Result::ok).filter(|_| shard.backups.is_urgent),
         rollout.clone().and_then(Result::ok),
@@ -85,6 +89,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
         handover::to_preferred(shard, memory),
     ]);
 
+    decision.beyond_repair = repair::left_to_a_person(shard, memory);
     decision.departures = cohort::departures(shard);
     decision.unregistered = cohort::unregistered(shard);
     let step = rollout.map(|step| step.map_or_else(|wait| wait, Wait::Step));

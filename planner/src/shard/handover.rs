@@ -22,6 +22,10 @@ const FORGOTTEN: Duration = Duration::from_mins(10);
 const REQUESTED_FOR: Duration = Duration::from_mins(5);
 /// Time without a move to a preferred pool after which the next one waits no longer than the first.
 const CALM: Duration = Duration::from_hours(24);
+/// Time between two handovers for a later timeline. Another cluster may be writing to the repository.
+const TIMELINE_INTERVAL: Duration = Duration::from_mins(30);
+/// Time in which the kubelets give running pods a changed password. Until then, a standby cannot follow another primary.
+const PASSWORD_SPREADS: Duration = Duration::from_secs(100);
 
 /// The planned changes of a shard's primary.
 #[derive(Clone, Debug, Default)]
@@ -57,6 +61,9 @@ pub(super) struct Tenure {
     attempts: Option<(Cause, Attempts)>,
     /// The attempts to move a primary to a preferred pool.
     failbacks: Option<Attempts>,
+    /// Moment of the last handover for a later timeline.
+    left_timeline: Option<Moment>,
+    password_changed: Option<Moment>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,7 +95,13 @@ impl Tenure {
     }
 
     pub(super) fn note(&mut self, action: &Action, now: Moment) {
+        if *action == Action::ChangePassword {
+            self.password_changed = Some(now);
+        }
         let Action::HandOver { cause, .. } = action else { return };
+        if *cause == Cause::Timeline {
+            self.left_timeline = Some(now);
+        }
         self.attempts = Some((cause.clone(), Attempts::one_more(self.attempts_for(cause), now)));
         if *cause == Cause::NotPreferred {
             (self.failbacks, self.healthy_since) = (Some(Attempts::one_more(self.failbacks, now)), None);
@@ -180,6 +193,16 @@ pub(super) fn to_preferred(shard: &ShardState, memory: &ShardMemory) -> Option<A
     attempt(shard, memory, Some(&to.name), Cause::NotPreferred)?.ok()
 }
 
+/// Proposes a handover if an abandoned promotion has left a later timeline in the archive. The successor begins one after it.
+pub(super) fn to_later_timeline(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
+    let is_due = shard.backups.is_misled
+        && shard.foreign.is_none()
+        && shard.importer.is_none()
+        && shard.now.is_due(memory.tenure.left_timeline, TIMELINE_INTERVAL);
+    may_go(shard, &primary(shard).filter(|_| is_due)?.name, Purpose::Switch).ok()?;
+    attempt(shard, memory, None, Cause::Timeline)?.ok()
+}
+
 /// The next attempt at a handover, or the reason why it waits. None if a handover is impossible.
 fn attempt(
     shard: &ShardState,
@@ -195,6 +218,9 @@ fn attempt(
         || (!cause.is_urgent() && !shard.now.is_due(tenure.elected, shard.handovers.gap))
     {
         return Some(Err(Wait::JustElected));
+    }
+    if !cause.is_urgent() && !shard.now.is_due(tenure.password_changed, PASSWORD_SPREADS) {
+        return Some(Err(Wait::NewPassword));
     }
     // An attempt would be refused, and an eviction would stop writes until the WAL is replayed.
     if is_behind(shard, to) {

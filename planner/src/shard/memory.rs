@@ -5,6 +5,7 @@ use std::mem;
 use std::time::Duration;
 
 use super::astray::Told;
+use super::election::Interregnum;
 use super::handover::Tenure;
 use super::proven::Proven;
 use super::recover::Faults;
@@ -29,6 +30,7 @@ pub struct ShardMemory {
     /// Moment at which the cohort was last seen to change within a term.
     cohort_changed: Option<Moment>,
     pub(super) faults: Faults,
+    pub(super) interregnum: Interregnum,
     pub(super) losses: Losses,
     pub(super) proven: Proven,
     pub(super) tenure: Tenure,
@@ -48,6 +50,7 @@ impl ShardMemory {
         }
         self.faults.note(action, outcome, now);
         self.losses.note(action, outcome, now);
+        self.interregnum.note(action, now);
         self.told.note(action, now);
         if outcome == Outcome::Done {
             self.tenure.note(action, now);
@@ -94,6 +97,7 @@ impl ShardMemory {
         shard.has_new_cohort = !shard.now.is_due(self.cohort_changed, FRESH);
         shard.is_rejoining = rejoin::is_rejoining(shard, self.cohort_changed);
         self.tenure.update(shard);
+        self.interregnum.update(shard);
         self.told.update(shard);
         // While a person works on a paused shard, no fault begins.
         if shard.is_paused {

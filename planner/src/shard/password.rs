@@ -1,6 +1,6 @@
 //! Decides when PostgreSQL gets a changed password of the superuser.
 //!
-//! Poolers read the password only when they start. Until their pods are replaced, they work with their existing
+//! Poolers without a role of their own read the password only when they start. Until their pods are replaced, they work with their existing
 //! connections, and lose the last ones within hours. So the password is changed only while all pods can be replaced.
 
 use std::time::Duration;

@@ -165,6 +165,13 @@ impl Losses {
         let (pod, _, absence) = self.broken(shard).find(|(_, member, _)| member.has_taken_part)?;
         may_go(shard, &pod.name, Purpose::Rewind).is_ok().then_some((pod, absence))
     }
+
+    /// The lost member, if a rewind has not helped, and the shard can do without its data.
+    fn beyond_rewind<'s>(&'s self, shard: &'s ShardState) -> Option<&'s Pod> {
+        let (pod, absence) = self.lost(shard)?;
+        absence.rewound.filter(|at| shard.now.since(*at) >= LOST_AFTER)?;
+        may_go(shard, &pod.name, Purpose::Recreate).is_ok().then_some(pod)
+    }
 }
 
 fn not_following(shard: &ShardState) -> impl Iterator<Item = (&Pod, &PoolerState)> {
@@ -191,12 +198,7 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
         let has_helped = shard.roles.members.get(pod).is_some_and(PoolerState::is_up_to_date);
         now.since(*at) < if has_helped { LOST_AFTER } else { RESTART_AGAIN }
     });
-    let is_beyond_rewind = |(pod, absence): &(&Pod, &Absence)| {
-        shard.may_recreate
-            && absence.rewound.is_some_and(|at| now.since(at) >= LOST_AFTER)
-            && may_go(shard, &pod.name, Purpose::Recreate).is_ok()
-    };
-    let confirmed = losses.lost(shard).filter(is_beyond_rewind).map(|(pod, _)| pod.uid.clone());
+    let confirmed = losses.beyond_rewind(shard).filter(|_| shard.may_recreate).map(|pod| pod.uid.clone());
     let known = losses.candidate.take();
     losses.candidate = match confirmed {
         Some(uid) => {
@@ -205,6 +207,16 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
         }
         None => known.filter(|known| known.is_only_doubted(shard)),
     };
+}
+
+/// The instance that needs a new volume, if the user does not let the operator delete the old one.
+pub(super) fn left_to_a_person(shard: &ShardState, memory: &ShardMemory) -> Option<String> {
+    let can_be_copied = !(shard.backups.is_urgent || shard.backups.is_moving || shard.backups.is_misled);
+    memory
+        .losses
+        .beyond_rewind(shard)
+        .filter(|_| can_be_copied && !shard.may_recreate)
+        .map(|pod| pod.name.clone())
 }
 
 /// Proposes to restart a deadlocked pooler. A handover or a rewind may be waiting for it.

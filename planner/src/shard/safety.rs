@@ -17,7 +17,7 @@ pub(super) const QUIET: Duration = Duration::from_mins(1);
 pub enum Purpose {
     /// A primary that serves no writes makes way for another one. This waits for no backup and no rewind.
     Depose,
-    /// A half-promoted instance is elected again. The election itself checks its quorum.
+    /// A primary is elected, or a half-promoted instance is elected again. The election itself checks its quorum.
     Reelect,
     /// A stranded standby leaves the cohort.
     Free,

@@ -127,6 +127,8 @@ pub enum Outdated {
     Template,
     /// The image of a container was changed after the pod was created.
     Image(String),
+    /// Its pooler logs in as `postgres`, although its data now has the role of the poolers.
+    Role,
 }
 
 /// The password of the superuser in its Secret.

@@ -17,6 +17,8 @@ pub enum Wait {
     Handover,
     /// The last change of the primary, or the last attempt at one, was too recent.
     JustElected,
+    /// The running pods may not have the changed password yet.
+    NewPassword,
     /// Pods must be replaced or removed first.
     Rollout,
     /// An instance is being rewound.
@@ -124,6 +126,7 @@ impl fmt::Display for Wait {
                 "pod {pod} is replaced together with all other instances, to move to the shard's new gateways"
             ),
             Self::Handover => f.write_str("the primary is being handed over"),
+            Self::NewPassword => f.write_str("the standbys may not have the changed password yet"),
             Self::JustElected => {
                 f.write_str("the last change of the primary, or attempt at one, is too recent")
             }

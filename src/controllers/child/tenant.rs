@@ -3,13 +3,11 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use async_trait::async_trait;
-use k8s_openapi::api::core::v1::{Namespace, Pod};
-use kube::api::{Api, ListParams};
-use kube::runtime::reflector::Store;
+use k8s_openapi::api::core::v1::Namespace;
+use kube::api::Api;
 use kube::{Client, Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::labels::{self, Component};
+use multigres_crds::labels;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
 
@@ -17,7 +15,7 @@ use crate::api_error;
 use crate::controllers::context::Context;
 use crate::observe::{ObjectKey, Objects};
 use crate::status::Trouble;
-use crate::topology::{Error, Pods, Tenant};
+use crate::topology::{Pods, Tenant};
 
 /// The namespace whose uid identifies a Kubernetes cluster. It cannot be deleted.
 pub const IDENTITY: &str = "kube-system";
@@ -91,14 +89,7 @@ fn roots_of_cell(cell: &MultiCellSpec) -> Vec<TopologyReference> {
 pub async fn of(cx: &Context, object: &impl InCluster) -> Result<Tenant, Trouble> {
     let (namespace, cluster) = (object.namespace_str().to_owned(), object.cluster_name().to_owned());
     let is_standalone = object.is_standalone();
-    let pods = NamespacePods {
-        namespace: namespace.clone(),
-        cluster: cluster.clone(),
-        is_standalone,
-        objects: cx.objects.clone(),
-        orchs: cx.stores.orch.store.clone(),
-        client: cx.client.clone(),
-    };
+    let pods = NamespacePods { namespace: namespace.clone(), objects: cx.objects.clone() };
     let kubernetes = if cx.topology.is_absent() {
         String::new()
     } else {
@@ -127,50 +118,13 @@ async fn identity(client: &Client) -> Result<String, Trouble> {
 
 struct NamespacePods {
     namespace: String,
-    cluster: String,
-    is_standalone: bool,
     objects: Arc<Objects>,
-    orchs: Store<MultiOrch>,
-    client: Client,
 }
 
-impl NamespacePods {
-    /// Selects the orchestrators of the cluster. Standalone children work together whatever cluster they name.
-    fn selector(&self, cell: &str) -> String {
-        let orchs = self.orchs.state();
-        let others = orchs.iter().filter(|orch| {
-            orch.namespace_str() == self.namespace && (self.is_standalone || orch.is_standalone())
-        });
-        let clusters: Vec<&str> =
-            others.map(|orch| orch.cluster_name()).chain([self.cluster.as_str()]).collect();
-        let components = [Component::MultiOrch, Component::UnitOrch].map(Component::as_str);
-        let (cluster, component) = (labels::CLUSTER, labels::COMPONENT);
-        let (clusters, components) = (clusters.join(","), components.join(","));
-        format!("{cluster} in ({clusters}),{component} in ({components}),{}={cell}", labels::CELL)
-    }
-}
-
-#[async_trait]
 impl Pods for NamespacePods {
     fn instance(&self, name: &str) -> Option<(String, Option<IpAddr>)> {
         let pod = self.objects.get(&ObjectKey::new("Pod", &self.namespace, name))?;
         Some((pod.labels.get(labels::CLUSTER)?.to_string(), pod.instance?.ip))
-    }
-
-    /// These pods are not cached, because they are needed only in a failover.
-    async fn orchestrators(&self, cell: &str) -> Result<Vec<IpAddr>, Error> {
-        let api: Api<Pod> = Api::namespaced(self.client.clone(), &self.namespace);
-        let pods = api.list(&ListParams::default().labels(&self.selector(cell))).await.map_err(|error| {
-            Error::Unreachable {
-                address: "the API server".to_owned(),
-                why: api_error::message(&error),
-                sent: false,
-            }
-        })?;
-        // A pod that has ended keeps an address that another one may have now.
-        let running = pods.into_iter().filter_map(|pod| pod.status);
-        let running = running.filter(|status| status.phase.as_deref() == Some("Running"));
-        Ok(running.filter_map(|status| status.pod_ip?.parse().ok()).collect())
     }
 }
 

@@ -316,8 +316,7 @@ async fn announce_completion(listed: Vec<BoxFuture<'static, bool>>, complete: Ca
 /// Interval at which leftover state of deleted objects is removed.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Handles each change of an object. If a pod ends, its backups are cancelled and a failover starts before any
-/// controller is triggered.
+/// Handles each change of an object. If a pod ends, its backups are cancelled before any controller is triggered.
 async fn pass_on_changes(mut received: UnboundedReceiver<Change>, context: Arc<Context>) {
     let mut sweep = tokio::time::interval(SWEEP_INTERVAL);
     loop {

@@ -18,7 +18,7 @@ use super::observe::Seen;
 use super::restore::{RestoreReport, while_paused};
 use super::superuser::{self, Review};
 use super::task::{Running, Task};
-use super::{extensions, failover, import, objects, returns, routes, status};
+use super::{extensions, failover, import, joined, objects, returns, routes, status};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
@@ -68,6 +68,8 @@ pub async fn act(
         objects::apply(shard, cx, pass, seen, decision).await
     };
     pass.result.troubles.extend(routes::follow(shard, cx, seen, import.as_ref()).await);
+    // The next pod of an instance needs the mark that this leaves.
+    joined::inspect(shard, cx, &seen.state).await;
     if let Some(action) = decision.action.as_ref().filter(|action| action.is_planned()) {
         has_acted = attempt(shard, cx, pass, seen, action).await;
     }
@@ -139,7 +141,10 @@ impl Actor<'_> {
         match action {
             Action::End { pod, uid, cause } => has_ended = self.end(pod, uid, cause).await?,
             Action::HandOver { from, to, cause } => self.hand_over(from, to, cause).await?,
-            Action::Reelect(pod) => self.finish_promotion(pod).await?,
+            Action::Elect { vacancy, to } => {
+                failover::elect(shard, cx, &state.roles, Some(vacancy), to).await?
+            }
+            Action::Reelect(pod) => failover::elect(shard, cx, &state.roles, None, pod).await?,
             Action::Follow(pod) => self.point_standby(pod).await?,
             Action::Free(pod) => {
                 self.leave_cohort(pod).await?;
@@ -237,25 +242,6 @@ impl Actor<'_> {
         tracing::info!(note, "took a step");
         // A merged Event would keep the reason of an earlier handover.
         cx.events.once(&shard.object_ref(&()), EventReason::HandoverStarted, note).await;
-        Ok(())
-    }
-
-    /// Repeats an election in the background, because this restarts PostgreSQL.
-    async fn finish_promotion(&self, pod: &str) -> Result<(), Trouble> {
-        let Self { shard, cx, state } = *self;
-        let (global, _) = self.pooler(pod).await?;
-        let Some(running) = Running::begin(shard, cx, Task::Handover) else { return Ok(()) };
-        let note =
-            format!("The promotion of pod {pod} was not finished, so the operator repeats its election");
-        self.warn(EventReason::HandoverFailed, note).await;
-        let (topology, spec) = (cx.topology.clone(), shard.spec.clone());
-        let order = HandoverOrder { from: pod.to_owned(), to: pod.to_owned(), at: state.time };
-        cx.shards.tasks.spawn(async move {
-            if let Err(error) = topology.finish_promotion(&global, &spec, &order).await {
-                tracing::warn!(error, pod = order.to, "a promotion was not finished");
-            }
-            drop(running);
-        });
         Ok(())
     }
 

@@ -48,6 +48,7 @@ pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) -> Backups {
         backlog: known.archive.backlog(now),
         is_urgent: known.repository.found.as_ref().is_some_and(|found| found.needs_backup()),
         is_moving: is_moving(shard),
+        is_misled: known.repository.current().is_some_and(|found| matches!(found.chain, Chain::Misled(_))),
         requests: Vec::new(),
     });
     Backups { requests: requests(shard, cx), ..backups }

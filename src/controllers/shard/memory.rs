@@ -11,7 +11,8 @@ use tokio_util::task::TaskTracker;
 
 use super::backups::memory::Backups;
 use super::extensions::CheckedExtensions;
-use super::failover::memory::Failovers;
+use super::failover::Primary;
+use super::joined::Joined;
 use super::logins::CheckedLogins;
 use super::notices::Collations;
 use super::readiness::ReadySince;
@@ -31,7 +32,6 @@ pub struct Memory {
     pub tasks: TaskTracker,
     pub(super) shards: PerObject<Remembered>,
     pub(super) backups: Arc<Backups>,
-    pub(super) failovers: Failovers,
     pub(super) readiness: ReadySince,
 }
 
@@ -49,6 +49,8 @@ pub(super) struct Remembered {
     /// A role whose Secret has the hash of a password.
     pub role_with_hash: Option<String>,
     pub lost: Lost,
+    pub primary: Primary,
+    pub joined: Joined,
     pub collations: Option<Collations>,
     /// Moment at which each Secret with a certificate was last valid.
     pub certificates_checked: BTreeMap<String, Moment>,
@@ -78,8 +80,7 @@ impl Memory {
             facts: PerObject::new(memories, "shard facts"),
             tasks: TaskTracker::new(),
             shards: PerObject::new(memories, "shards"),
-            backups: Arc::new(Backups::new(memories, waker.clone(), metrics.backups())),
-            failovers: Failovers::new(memories, waker),
+            backups: Arc::new(Backups::new(memories, waker, metrics.backups())),
             readiness: ReadySince::new(memories),
         }
     }
@@ -89,7 +90,7 @@ impl Memory {
         self.with(shard, |known| known.authority.clone()).filter(|_| shard.spec.has_issued_certificate())
     }
 
-    /// True while the primary of a shard hands over.
+    /// True while the primary of a shard hands over, or is elected.
     pub(super) fn hands_over(&self, shard: &MultiShard) -> bool {
         self.with(shard, |known| known.task == Some(Task::Handover))
     }

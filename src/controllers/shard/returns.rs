@@ -1,8 +1,9 @@
-//! Makes the gateways connect again to a pooler that returns at another address after its node has failed.
+//! Makes the gateways drop their connections to a pooler whose node has failed, and connect again when it returns.
 //!
 //! Nobody closes their connections to the former address, and gateways of Multigres v0.1.0 send no keepalives. So they would
 //! use them until the kernel gives up, after about 15 minutes, and could not reach the pooler even as the primary. A gateway
-//! closes its connection if the registration is removed.
+//! closes its connection if the registration is removed. That also ends the statements that wait for the pooler, and the
+//! pauses of up to two minutes between the attempts to reach it.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -15,46 +16,68 @@ use crate::controllers::child::topology;
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
 
-/// The addresses at which poolers were lost, by their pods.
+/// The poolers that were lost, by their pods.
 #[derive(Default)]
-pub struct Lost(BTreeMap<String, IpAddr>);
+pub struct Lost(BTreeMap<String, Loss>);
+
+struct Loss {
+    address: IpAddr,
+    /// True once the gateways have dropped their connections.
+    is_dropped: bool,
+}
 
 impl Lost {
-    /// Notes the lost poolers, and returns the pods of those that are back at another address. `address` is None for a
-    /// pod that terminates or does not run.
-    fn returned(&mut self, roles: &Roles, address: impl Fn(&str) -> Option<IpAddr>) -> Vec<String> {
-        let mut returned = Vec::new();
+    /// Notes the lost poolers, and returns the pods of those to which the gateways must connect again. `address` is None
+    /// for a pod that terminates or does not run.
+    ///
+    /// Only the operator may have been cut off. So a primary keeps its connections unless it has another address.
+    fn due(&mut self, roles: &Roles, address: impl Fn(&str) -> Option<IpAddr>) -> Vec<String> {
+        let mut due = Vec::new();
         for (pod, member) in &roles.members {
-            let Some(now) = address(pod) else { continue };
-            match self.0.get(pod) {
-                None if member.is_lost => drop(self.0.insert(pod.clone(), now)),
-                Some(former) if member.role.is_some() && *former != now => returned.push(pod.clone()),
-                Some(_) if member.role.is_some() => drop(self.0.remove(pod)),
-                _ => {}
+            let Some(address) = address(pod) else { continue };
+            let is_standby = roles.is_led() && roles.primary.as_ref() != Some(pod);
+            if member.is_lost {
+                let loss = self.0.entry(pod.clone()).or_insert(Loss { address, is_dropped: false });
+                due.extend((is_standby && !loss.is_dropped).then(|| pod.clone()));
+            } else if let Some(loss) = self.0.get(pod).filter(|_| member.role.is_some()) {
+                if loss.is_dropped || loss.address != address {
+                    due.push(pod.clone());
+                } else {
+                    self.0.remove(pod);
+                }
             }
         }
-        returned
+        due
+    }
+
+    /// Notes that the gateways were told.
+    fn note(&mut self, pod: &str, is_lost: bool) {
+        match self.0.get_mut(pod) {
+            Some(loss) if is_lost => loss.is_dropped = true,
+            _ => drop(self.0.remove(pod)),
+        }
     }
 }
 
-/// Registers the poolers again that have returned. After a failure, the next pass repeats it.
+/// Registers the poolers again that are lost, or have returned. After a failure, the next pass repeats it.
 pub async fn announce(shard: &MultiShard, cx: &Context, roles: &Roles) {
     let address = |pod: &str| {
         cx.objects
             .get(&ObjectKey::new("Pod", shard.namespace_str(), pod))
             .filter(|pod| !pod.deleting)?
-            .instance?
+            .instance
+            .filter(|instance| instance.running)?
             .ip
     };
-    let returned = cx.shards.with(shard, |known| known.lost.returned(roles, address));
-    for pod in returned.iter().filter(|_| !shard.spec.paused) {
+    let due = cx.shards.with(shard, |known| known.lost.due(roles, address));
+    for pod in due.iter().filter(|_| !shard.spec.paused) {
         let Ok(global) = topology::of_shard(shard, cx).await else { return };
         match cx.topology.register_again(&global, &(&roles.members[pod].id).into()).await {
             Ok(()) => {
-                cx.shards.with(shard, |known| known.lost.0.remove(pod));
-                tracing::info!(pod, "the pooler is back at another address; the gateways connect again");
+                cx.shards.with(shard, |known| known.lost.note(pod, roles.members[pod].is_lost));
+                tracing::info!(pod, "the gateways connect to a pooler again");
             }
-            Err(error) => tracing::warn!(%error, pod, "the gateways were not told that a pooler is back"),
+            Err(error) => tracing::warn!(%error, pod, "the gateways were not told to connect again"),
         }
     }
 }

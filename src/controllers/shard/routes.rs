@@ -70,8 +70,7 @@ pub fn keep_primary(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
         cx.shards.with(shard, |known| known.primary_route = None);
         return;
     };
-    let may_move = cx.shards.hands_over(shard) || cx.shards.failovers.is_under_way(shard.uid_str());
-    if may_move && service(shard, cx).is_some() {
+    if cx.shards.hands_over(shard) && service(shard, cx).is_some() {
         wanted.manifests.remove(at);
         wanted.kept.push(key);
     } else {

@@ -75,6 +75,7 @@ pub async fn report(
     let troubles = [
         locked_out(&shard.spec, roles, &expected),
         failed_check(shard, cx, roles),
+        decision.beyond_repair.as_deref().map(|pod| beyond_repair(shard, pod)),
         backups::foreign_prefix(shard, cx),
         restore.trouble,
         extensions,
@@ -90,6 +91,7 @@ pub async fn report(
     let is_busy = (decision.rollout_wait.is_some() && !state.is_paused)
         || decision.proven_roles.is_some()
         || state.handovers.is_under_way
+        || (roles.vacancy.is_some() && !state.is_paused)
         || import
             .as_ref()
             .is_some_and(|import| matches!(import.step, ImportStep::CuttingOver | ImportStep::Stopping))
@@ -228,6 +230,15 @@ fn locked_out(spec: &MultiShardSpec, roles: &Roles, expected: &BTreeSet<String>)
         secret.name
     );
     Some(Trouble::lasting(Reason::PasswordMismatch, message))
+}
+
+fn beyond_repair(shard: &MultiShard, pod: &str) -> Trouble {
+    let message = format!(
+        "Pod {pod} does not follow the primary after a rewind. Give it a new copy of the data: kubectl delete --namespace {} \
+         --wait=false pvc/data-{pod} pod/{pod}",
+        shard.namespace_str()
+    );
+    Trouble::lasting(Reason::NotReplicating, message)
 }
 
 /// Reports images that the platform rewrites. Replacing the pods would change nothing.

@@ -14,7 +14,7 @@ use crate::memory::PerObject;
 pub enum Task {
     /// This pod is rewound, or told about its primary.
     Repair(String),
-    /// The primary hands over.
+    /// The primary hands over, or is elected.
     Handover,
 }
 

@@ -39,8 +39,8 @@ pub fn problem(survey: &Survey, chain: Chain, is_moving: bool) -> Option<(Reason
         (None, Chain::Misled(timeline)) => (
             Reason::RepositoryUnusable,
             format!(
-                "A restore would follow timeline {timeline}, which is not that of the primary. If no other cluster writes \
-                 to the repository, run kubectl multigres switchover, which begins a later timeline."
+                "A restore would follow timeline {timeline}, which is not that of the primary. Once all instances follow, \
+                 a handover begins a later one. If this lasts, check if another cluster writes to the repository."
             ),
         ),
     })

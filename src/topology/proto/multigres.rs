@@ -168,20 +168,6 @@ pub struct MultiPooler {
     #[prost(string, tag = "11")]
     pub pg_data_dir: ::prost::alloc::string::String,
 }
-/// The registration of an orchestrator.
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct MultiOrch {
-    #[prost(message, optional, tag = "1")]
-    pub id: ::core::option::Option<Id>,
-    #[prost(string, tag = "2")]
-    pub hostname: ::prost::alloc::string::String,
-    /// Its ports, by name.
-    #[prost(btree_map = "string, int32", tag = "3")]
-    pub port_map: ::prost::alloc::collections::BTreeMap<
-        ::prost::alloc::string::String,
-        i32,
-    >,
-}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct StatusRequest {}
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -411,19 +397,6 @@ pub struct RewindToSourceResponse {
     #[prost(string, tag = "2")]
     pub error_message: ::prost::alloc::string::String,
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct TriggerRecoveryNowRequest {
-    /// No limit if it is 0.
-    #[prost(uint32, tag = "1")]
-    pub max_cycles: u32,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct TriggerRecoveryNowResponse {
-    #[prost(string, repeated, tag = "4")]
-    pub remaining_problem_codes: ::prost::alloc::vec::Vec<
-        ::prost::alloc::string::String,
-    >,
-}
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ExecuteQueryRequest {
     #[prost(string, tag = "1")]
@@ -441,6 +414,9 @@ pub struct ExecuteOptions {
         ::prost::alloc::string::String,
         ::prost::alloc::string::String,
     >,
+    /// The role of the session. If it is empty, that is `postgres`.
+    #[prost(string, tag = "2")]
+    pub user: ::prost::alloc::string::String,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Target {

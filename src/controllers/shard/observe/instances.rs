@@ -71,6 +71,10 @@ impl Instances {
                 pod.outdated = Some(Outdated::Template);
             } else if let Some((name, _)) = others.iter().find(|(name, _)| instance.edited.contains(*name)) {
                 pod.outdated = Some(Outdated::Image((*name).to_owned()));
+            } else if observed.has_label(labels::POOLER_ROLE, "true")
+                && cx.shards.with(shard, |known| known.joined.awaits_role(&pod.uid))
+            {
+                pod.outdated = Some(Outdated::Role);
             } else if revision.is_some() {
                 let describe = |(name, image)| format!("{name} of pod {} runs {image}", pod.name);
                 instances.rewritten.extend(others.into_iter().map(describe));
@@ -83,7 +87,8 @@ impl Instances {
                 is_left_behind: has_former_root
                     || shard.spec.unit && !observed.has_label(labels::UNIT, "true"),
                 awaits_handover: observed.has_label(labels::AWAITS_HANDOVER, "true"),
-                has_old_password: instance.password_version != password,
+                has_old_password: instance.password_version != password
+                    && !observed.has_label(labels::POOLER_ROLE, "true"),
                 ..pod
             });
         }

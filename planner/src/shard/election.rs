@@ -1,0 +1,75 @@
+//! Elects another primary if the present one does not lead, and its standbys confirm that.
+//!
+//! The orchestrators wait longer, so they elect only without an operator. If one has begun nevertheless, it may finish.
+
+use std::time::Duration;
+
+use super::{Action, Pod, Purpose, ShardMemory, ShardState, may_go};
+use crate::Moment;
+use crate::roles::{Failure, Vacancy};
+
+/// Time for a primary to start again in its pod. That is as quick as an election, and needs no rewind.
+const RESTART: Duration = Duration::from_secs(5);
+/// Time for the container of a pooler to start again while its PostgreSQL still serves direct clients.
+const POOLER_RESTART: Duration = Duration::from_secs(30);
+/// Time for an orchestrator to finish its election. After 15 s, others rewind the standbys that it has recruited.
+const RIVAL: Duration = Duration::from_secs(10);
+/// Time from the beginning of one attempt to the next.
+const RETRY_INTERVAL: Duration = Duration::from_secs(3);
+
+/// The course of a vacancy.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Interregnum {
+    /// The term of the primary, if the voters confirm its failure, and the moment since which both have been so.
+    vacant: Option<((i64, bool), Moment)>,
+    /// The term of an orchestrator's election, and the moment at which it was first seen.
+    rival: Option<(i64, Moment)>,
+    tried: Option<Moment>,
+}
+
+impl Interregnum {
+    pub(super) fn update(&mut self, ShardState { roles, now, .. }: &ShardState) {
+        let vacancy = roles.vacancy.as_ref();
+        self.vacant = lasting(self.vacant, vacancy.map(|vacancy| (vacancy.term, vacancy.is_confirmed)), *now);
+        self.rival = lasting(self.rival, vacancy.and_then(|vacancy| vacancy.rival), *now);
+    }
+
+    pub(super) fn note(&mut self, action: &Action, now: Moment) {
+        if matches!(action, Action::Elect { .. }) {
+            self.tried = Some(now);
+        }
+    }
+}
+
+/// A value, and the moment since which it has been observed.
+fn lasting<T: PartialEq>(known: Option<(T, Moment)>, value: Option<T>, now: Moment) -> Option<(T, Moment)> {
+    value.map(|value| known.filter(|(known, _)| *known == value).unwrap_or((value, now)))
+}
+
+/// Proposes an election. The voter with the most WAL wins it, and the proposed one only among equals.
+pub(super) fn propose(shard: &ShardState, ShardMemory { interregnum, .. }: &ShardMemory) -> Option<Action> {
+    let (vacancy, (_, since)) = shard.roles.vacancy.as_ref().zip(interregnum.vacant)?;
+    may_go(shard, &vacancy.primary, Purpose::Reelect).ok()?;
+    let is_due = shard.now.since(since) >= patience(shard, vacancy)?
+        && shard.now.is_due(interregnum.rival.map(|(_, seen)| seen), RIVAL)
+        && shard.now.is_due(interregnum.tried, RETRY_INTERVAL);
+    let rank = |pod: &&Pod| {
+        let pool = shard.pool_of(pod).filter(|pool| !pool.is_read_only && pod.ordinal < pool.desired);
+        let is_preferred = pool.is_some_and(|pool| pool.is_preferred);
+        (pod.terminating, pool.is_none(), pod.name == vacancy.primary, pod.outdated.is_some(), !is_preferred)
+    };
+    let to = shard.pods.iter().filter(|pod| vacancy.voters.contains(&pod.name)).min_by_key(rank)?;
+    is_due.then(|| Action::Elect { vacancy: vacancy.clone(), to: to.name.clone() })
+}
+
+/// The time for which a vacancy must last. None if the primary may be healthy.
+fn patience(shard: &ShardState, vacancy: &Vacancy) -> Option<Duration> {
+    let runs = shard.living(&vacancy.primary).map(|pod| pod.running);
+    match (vacancy.failure, runs) {
+        // The kubelet is a witness too.
+        (Failure::Unreachable, Some(false)) if !vacancy.is_confirmed => Some(POOLER_RESTART),
+        _ if !vacancy.is_confirmed => None,
+        (Failure::Down, Some(_)) | (Failure::Unreachable, Some(false)) => Some(RESTART),
+        _ => Some(Duration::ZERO),
+    }
+}

@@ -1,0 +1,83 @@
+//! Finds out from the answers of the poolers if a shard needs an election, and can hold one.
+
+use multigres_crds::v1alpha1::DurabilityPolicy;
+use multigres_planner::roles::{Failure, Vacancy};
+use multigres_planner::succession::{Voter, can_elect};
+
+use super::ObservedPooler;
+use crate::topology::proto::multigres::{Id, PostgresStatus, ShardRule};
+
+/// The name under which the operator asks for promises.
+pub const OPERATOR: &str = "operator";
+
+/// The newest rule that any pooler knows. It names the primary even if that does not answer.
+pub fn newest_rule(poolers: &[ObservedPooler]) -> Option<&ShardRule> {
+    poolers.iter().filter_map(ObservedPooler::rule).max_by_key(|rule| rule.rule_number)
+}
+
+/// The members of a rule's cohort, each with its pooler if that can vote.
+pub fn ballots<'a>(
+    poolers: &'a [ObservedPooler],
+    rule: &'a ShardRule,
+) -> Vec<(&'a Id, Option<&'a ObservedPooler>)> {
+    let find = |id: &Id| poolers.iter().find(|observed| observed.id() == *id && observed.can_vote());
+    rule.cohort_members.iter().map(|id| (id, find(id))).collect()
+}
+
+/// See [`multigres_planner::roles::Roles::vacancy`].
+pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<Vacancy> {
+    let rule = newest_rule(poolers)?;
+    let (leader, term) = (rule.leader_id.as_ref()?, rule.rule_number?.coordinator_term);
+    let ballots = ballots(poolers, rule);
+    let voters = || ballots.iter().filter_map(|(_, observed)| *observed);
+    let primary = poolers.iter().find(|observed| observed.id() == *leader);
+    let failure = match primary.filter(|primary| !primary.is_unreachable) {
+        None => Failure::Unreachable,
+        Some(primary) if !primary.can_vote() => Failure::Down,
+        Some(primary) if !primary.is_promoted() => Failure::Resigned,
+        Some(_) => voters().any(|voter| voter.is_abandoned(term)).then_some(Failure::Deserted)?,
+    };
+    let voter = |(id, observed): &(&Id, Option<&ObservedPooler>)| Voter {
+        pod: String::new(),
+        cell: id.cell.clone(),
+        recruited: observed.and_then(ObservedPooler::position),
+    };
+    let can_elect = can_elect(&ballots.iter().map(voter).collect::<Vec<_>>(), policy)
+        // If all are fresh copies of a backup, they may still be replaying the archive, which a vote would end.
+        && voters().any(|voter| voter.is_member() || !voter.source().is_empty())
+        && !poolers.iter().any(ObservedPooler::is_taking_over);
+    can_elect.then(|| Vacancy {
+        primary: primary.map(|primary| primary.record.pod().to_owned()).unwrap_or_default(),
+        term,
+        failure,
+        is_confirmed: failure == Failure::Resigned
+            || voters().all(|voter| voter.is_quiet || !voter.streams()),
+        voters: voters().map(|voter| voter.record.pod().to_owned()).collect(),
+        rival: poolers
+            .iter()
+            .filter_map(ObservedPooler::promised_to_orchestrator)
+            .max()
+            .filter(|rival| *rival > term),
+    })
+}
+
+impl ObservedPooler {
+    /// True if its PostgreSQL answers, and its pooler knows the calls of an election.
+    fn can_vote(&self) -> bool {
+        let is_standby =
+            self.status().is_some_and(|status| status.postgres_ready && status.replication_status.is_some());
+        (is_standby || self.is_promoted()) && self.position().is_some() && !self.is_of_other_version
+    }
+
+    /// True if it has won an election, but has not written its rule yet.
+    fn is_taking_over(&self) -> bool {
+        self.status().is_some_and(|status| status.postgres_status() == PostgresStatus::Promoting)
+            || (self.is_half_promoted() && self.can_vote())
+    }
+
+    fn promised_to_orchestrator(&self) -> Option<i64> {
+        let promise = self.answer.as_ref()?.consensus_status.as_ref()?.term_revocation.as_ref()?;
+        let is_own = promise.accepted_coordinator_id.as_ref().is_some_and(|id| id.name == OPERATOR);
+        (!is_own).then_some(promise.revoked_below_term)
+    }
+}

@@ -1,0 +1,187 @@
+//! The consensus calls that begin a term, for handovers and elections. Only Multigres v0.1.0 has these methods.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use futures::future::join_all;
+use k8s_openapi::jiff;
+use multigres_crds::v1alpha1::DurabilityPolicy;
+use multigres_planner::logins::HAS_REPLAYED;
+use multigres_planner::succession::{Position, Voter, lsn};
+use tokio::time::{sleep, timeout};
+
+use super::cohort::CohortLeader;
+use super::proto::multigres::id::ComponentType;
+use super::proto::multigres::{
+    CoordinatorProposal, Id, MultiPooler, ProposeRequest, ProposeResponse, RecruitRequest, RecruitResponse,
+    RuleNumber, ShardRule, TermRevocation, Timestamp,
+};
+use super::registered::Registered;
+use super::roles::{OPERATOR, ObservedPooler};
+use super::{Error, sql};
+
+const RECRUIT: &str = "/consensus.MultiPoolerConsensus/Recruit";
+const PROPOSE: &str = "/consensus.MultiPoolerConsensus/Propose";
+
+/// Longest duration of a primary's drain and restart. A pooler aborts each step when its caller stops waiting.
+pub const DEMOTION: Duration = Duration::from_mins(2);
+/// Longest time for which a standby replays its last WAL.
+pub const RECRUITMENT: Duration = Duration::from_secs(20);
+/// Longest duration of a promotion, including the first acknowledgment of a standby.
+const PROMOTION: Duration = Duration::from_secs(40);
+/// Interval at which a standby is asked while clients wait for it.
+pub const POLL: Duration = Duration::from_millis(50);
+/// Interval at which the standbys try to stream during a promotion. By themselves, they wait 5 s after a failure.
+const RECONNECT: Duration = Duration::from_millis(500);
+
+const POSITION: &str = "select pg_catalog.json_build_array(coordinator_term, leader_subterm, \
+                        pg_catalog.pg_last_wal_replay_lsn()) from multigres.current_rule";
+const RELOAD: &str = "select pg_catalog.pg_reload_conf()";
+
+pub type Pooler = Registered<MultiPooler>;
+
+/// The term after that of a rule.
+#[derive(Clone)]
+pub struct Term {
+    outgoing: ShardRule,
+    revocation: TermRevocation,
+}
+
+impl Term {
+    /// A term that is later than a rule, and than all promises of these poolers.
+    pub fn after(rule: &ShardRule, poolers: &[ObservedPooler], at: jiff::Timestamp) -> Self {
+        let term = rule.rule_number.unwrap_or_default().coordinator_term;
+        let term = poolers.iter().filter_map(ObservedPooler::promised).fold(term, i64::max);
+        let cell = rule.cohort_members.first().map(|id| id.cell.clone()).unwrap_or_default();
+        let operator = Id { component: ComponentType::Multiorch.into(), cell, name: OPERATOR.to_owned() };
+        let revocation = TermRevocation {
+            revoked_below_term: term + 1,
+            accepted_coordinator_id: Some(operator),
+            coordinator_initiated_at: Some(Timestamp {
+                seconds: at.as_second(),
+                nanos: at.subsec_nanosecond(),
+            }),
+            outgoing_rule: rule.rule_number,
+        };
+        Self { outgoing: rule.clone(), revocation }
+    }
+
+    /// The number of the rule that it ends.
+    pub fn outgoing(&self) -> (i64, i64) {
+        let number = self.outgoing.rule_number.unwrap_or_default();
+        (number.coordinator_term, number.leader_subterm)
+    }
+
+    /// Makes a pooler promise the term, and returns the position that it reports. A primary restarts as a standby, and a
+    /// standby acknowledges no more commits.
+    pub async fn recruit(&self, pooler: &Pooler, bound: Duration) -> Result<Position, String> {
+        let request = RecruitRequest { term_revocation: Some(self.revocation.clone()) };
+        let response = async { pooler.peer()?.call(RECRUIT, request, bound).await };
+        let RecruitResponse { consensus_status } =
+            response.await.map_err(|error: Error| error.to_string())?;
+        // Another pod may have got the address.
+        let status = consensus_status.filter(|status| status.id == pooler.id);
+        status.and_then(|status| status.position()).ok_or_else(|| "it reports no position".to_owned())
+    }
+
+    /// Recruits a standby, and returns the true end of its WAL. A pooler without a role of its own reports less after a
+    /// restart, or while the replay stalls.
+    pub async fn vote(&self, standby: &Pooler) -> Option<Position> {
+        let vote = async {
+            self.recruit(standby, RECRUITMENT).await?;
+            loop {
+                if let Some(position) = replayed_position(standby).await {
+                    return Ok(position);
+                }
+                sleep(POLL).await;
+            }
+        };
+        let vote = timeout(RECRUITMENT, vote)
+            .await
+            .unwrap_or_else(|_| Err("it has not replayed its WAL".to_owned()));
+        vote.inspect_err(|error| tracing::warn!(error, pod = standby.pod(), "a standby has not voted")).ok()
+    }
+
+    /// The first rule of the term. It keeps the cohort and the durability policy.
+    pub fn rule_of(&self, primary: &Pooler) -> ShardRule {
+        let coordinator_term = self.revocation.revoked_below_term;
+        ShardRule {
+            rule_number: Some(RuleNumber { coordinator_term, leader_subterm: 0 }),
+            leader_id: primary.id.clone(),
+            coordinator_id: self.revocation.accepted_coordinator_id.clone(),
+            creation_time: self.revocation.coordinator_initiated_at,
+            ..self.outgoing.clone()
+        }
+    }
+
+    /// Promotes one of the `recruited` voters. This ends only once another one follows it.
+    pub async fn promote(
+        &self,
+        next: CohortLeader<'_>,
+        recruited: &[&Pooler],
+        policy: DurabilityPolicy,
+    ) -> Result<(), String> {
+        // A demoted primary refuses this, and still has the setting.
+        if let Err(error) = require_standbys(next, policy).await {
+            tracing::debug!(%error, "the synchronous standbys are left to the pooler");
+        }
+        let request = ProposeRequest {
+            proposal: Some(CoordinatorProposal {
+                term_revocation: Some(self.revocation.clone()),
+                proposal_leader: Some(next.address()),
+                proposed_rule: Some(next.rule.clone()),
+            }),
+            reason: OPERATOR.to_owned(),
+            accepted_node_ids: recruited.iter().filter_map(|pooler| pooler.id.clone()).collect(),
+        };
+        let standbys: Vec<_> =
+            recruited.iter().copied().filter(|pooler| pooler.id != next.pooler.id).collect();
+        tokio::select! {
+            answer = async { next.pooler.peer()?.call(PROPOSE, request, PROMOTION).await } => {
+                answer.map(|ProposeResponse {}| ()).map_err(|error| error.to_string())
+            }
+            never = wake(&standbys) => match never {},
+        }
+    }
+}
+
+/// A member of the cohort, for the choice of the successor.
+pub fn voter(pooler: &Pooler, recruited: Option<Position>) -> Voter {
+    Voter { pod: pooler.pod().to_owned(), cell: pooler.id.clone().unwrap_or_default().cell, recruited }
+}
+
+/// Tells poolers about their new primary. Those that do not answer are told later.
+pub async fn tell(next: CohortLeader<'_>, poolers: &[&Pooler]) {
+    let others = poolers.iter().filter(|pooler| pooler.id != next.pooler.id);
+    let calls: Vec<_> = others.map(|pooler| next.lead(pooler)).collect();
+    for error in join_all(calls).await.into_iter().filter_map(Result::err) {
+        tracing::warn!(%error, "an instance was not told about the new primary");
+    }
+}
+
+async fn replayed_position(standby: &Pooler) -> Option<Position> {
+    // In one query, the rule would be read before the end of the replay is known.
+    sql::confirms(standby, HAS_REPLAYED).await.then_some(())?;
+    let (term, subterm, end): (i64, i64, String) =
+        serde_json::from_str(&sql::ask(standby, POSITION).await.ok()?).ok()?;
+    Some(Position { rule: (term, subterm), lsn: lsn(&end)? })
+}
+
+/// Sets the synchronous standbys before a promotion. A pooler that was the primary before wrongly believes that they are set.
+async fn require_standbys(next: CohortLeader<'_>, policy: DurabilityPolicy) -> Result<(), Error> {
+    let own = next.pooler.id.clone().unwrap_or_default();
+    let members = next.rule.cohort_members.iter().filter(|id| policy.is_met_in(1) || id.cell != own.cell);
+    let names: Vec<_> = members.map(|id| format!("\"{}_{}\"", id.cell, id.name)).collect();
+    let value = sql::literal(&format!("ANY 1 ({})", names.join(", ")));
+    sql::ask(next.pooler, &format!("alter system set synchronous_standby_names = {value}")).await?;
+    sql::ask(next.pooler, RELOAD).await.map(drop)
+}
+
+/// Ends the pauses between the attempts of standbys to stream.
+async fn wake(standbys: &[&Pooler]) -> Infallible {
+    loop {
+        sleep(RECONNECT).await;
+        let calls: Vec<_> = standbys.iter().map(|standby| sql::ask(standby, RELOAD)).collect();
+        join_all(calls).await;
+    }
+}
