@@ -2,6 +2,7 @@
 
 mod backup;
 mod backup_days;
+mod election;
 mod handover;
 mod precedence;
 mod proven;
@@ -23,7 +24,7 @@ use multigres_crds::v1alpha1::{CopyProgress, DurabilityPolicy, Truth};
 use super::safety::Guard;
 use super::*;
 use crate::Moment;
-use crate::roles::{HiddenFault, PoolerState, Role, Roles};
+use crate::roles::{Failure, HiddenFault, PoolerState, Role, Roles, Vacancy};
 
 thread_local! {
     /// A guard that is not checked, to show that the random world needs it.
@@ -153,6 +154,7 @@ fn in_words(action: &Action) -> String {
         Action::End { pod, cause, .. } if cause.is_idle() => format!("delete {pod}"),
         Action::End { pod, .. } => format!("evict {pod}"),
         Action::HandOver { to, .. } => format!("hand over to {to}"),
+        Action::Elect { to, .. } => format!("elect {to}"),
         Action::Reelect(pod) => format!("reelect {pod}"),
         Action::Follow(pod) => format!("tell {pod}"),
         Action::Free(pod) => format!("free {pod}"),

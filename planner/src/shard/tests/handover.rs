@@ -191,3 +191,35 @@ fn only_a_shard_with_two_voters_gives_up_a_copy() {
         assert_eq!(outcome(shard, ShardState::outdate), expected, "{pools:?}");
     }
 }
+
+#[test]
+fn a_healthy_shard_overtakes_an_abandoned_timeline() {
+    let cases: [(&str, Change, &str); 6] = [
+        ("the archive stays ahead", |_| {}, "0: hand over to a-0, 1800: hand over to a-0"),
+        ("foreign backups", |shard| shard.foreign = Some((crate::Reason::ForeignBackups, String::new())), ""),
+        ("an import would start again", |shard| shard.importer = Some("other".to_owned()), ""),
+        ("a backup runs", |shard| shard.backups.task = Some(BackupTask::Take("b-0".to_owned())), ""),
+        ("a standby does not count", |shard| shard.member("b-0").in_cohort = false, ""),
+        ("only an eviction is possible", |shard| shard.named("a-1").has_old_password = true, ""),
+    ];
+    for (why, change, expected) in cases {
+        let mut passes = Passes::new(shard(), change);
+        passes.shard.backups.is_misled = true;
+        assert_eq!(passes.during(0..2000), expected, "{why}");
+    }
+}
+
+#[test]
+fn only_a_planned_handover_waits_until_the_pods_have_a_changed_password() {
+    let changed = |cause: Change| {
+        let mut passes = Passes::new(shard(), |shard| shard.password = Password::New);
+        assert_eq!(passes.during(0..1), "0: change the password");
+        passes.shard.password = Password::Right;
+        cause(&mut passes.shard);
+        passes
+    };
+    assert_eq!(changed(outdate_primary).at(1).rollout_wait, Some(Wait::NewPassword));
+    assert_eq!(changed(outdate_primary).during(1..101), "100: hand over to a-0");
+    assert_eq!(changed(|shard| request(shard, None)).during(1..101), "100: hand over to a-0");
+    assert_eq!(changed(drain).during(1..2), "1: hand over to a-0");
+}

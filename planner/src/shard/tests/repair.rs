@@ -273,3 +273,24 @@ fn a_short_doubt_only_delays_the_deletion_of_a_volume() {
         assert_eq!(actions.split(", ").next(), Some(expected), "{why}");
     }
 }
+
+#[test]
+fn a_person_is_asked_to_delete_a_volume_only_while_that_is_safe() {
+    let cases: [(&str, Change, Option<&str>); 8] = [
+        ("the rewind has not helped", |_| {}, Some("a-0")),
+        ("it has helped", |shard| shard.member("a-0").streaming = true, None),
+        ("the operator may delete it", |shard| shard.may_recreate = true, None),
+        ("nobody serves", ShardState::unlead, None),
+        ("the other copy does not count", |shard| shard.member("b-0").in_cohort = false, None),
+        ("a backup is needed", |shard| shard.backups.is_urgent = true, None),
+        ("the backups move", |shard| shard.backups.is_moving = true, None),
+        ("a restore would follow another timeline", |shard| shard.backups.is_misled = true, None),
+    ];
+    for (why, change, expected) in cases {
+        let mut passes = lost(|_| {});
+        assert_eq!(passes.during(0..119), "60: rewind a-0");
+        assert_eq!(passes.at(119).beyond_repair, None);
+        change(&mut passes.shard);
+        assert_eq!(passes.at(120).beyond_repair.as_deref(), expected, "{why}");
+    }
+}

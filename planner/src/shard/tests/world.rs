@@ -1,6 +1,7 @@
 //! A random world for the arbiter. It simulates a shard, Kubernetes and Multigres, and their failures. The planner sees
 //! only what the API server and the poolers report, and its actions are judged against the true state.
 
+mod ballot;
 mod events;
 mod judge;
 mod operator;
@@ -15,7 +16,7 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use strum::IntoEnumIterator;
 
-use self::events::{Event, History, history, sizes};
+use self::events::{Event, History, elections, history, sizes};
 use super::*;
 
 /// The place of an instance: its pool, which is also its cell, and its ordinal.
@@ -51,6 +52,11 @@ struct World {
     read_only: Option<usize>,
     readers: BTreeSet<Slot>,
     primary: Option<Slot>,
+    term: i64,
+    /// The last primary, and the last second at which it led.
+    led: Option<(Slot, u64)>,
+    /// True if the poolers know the operator's calls for an election. Otherwise the orchestrators elect at once.
+    operator_elects: bool,
     /// The primary that catches up with its archive, and the second at which it is done.
     backlog: Option<(Slot, u64)>,
     fault: Option<HiddenFault>,
@@ -142,6 +148,8 @@ struct Instance {
     exporter: bool,
     /// True if it streams from the primary, if there is one.
     follows: bool,
+    /// True if it gets commits only when they need its copy.
+    lags: bool,
     /// A fault that leaves the instance working.
     blur: Option<Blur>,
 }
@@ -220,6 +228,11 @@ proptest! {
     /// The judge checks each action, and each pod that a StatefulSet removes.
     #[test]
     fn no_action_breaks_an_invariant(history in history()) {
+        World::after(&history);
+    }
+
+    #[test]
+    fn no_election_breaks_an_invariant(history in elections()) {
         World::after(&history);
     }
 }

@@ -56,6 +56,16 @@ pub enum Event {
     Deadlock(usize),
     /// The node of a pod goes down.
     LoseNode(usize),
+    /// A standby falls behind.
+    Lag(usize),
+    /// PostgreSQL of a standby restarts. It can vote before it streams again.
+    Bounce(usize),
+    /// The containers of the primary crash.
+    CrashPrimary,
+    /// Only the operator no longer reaches the primary.
+    CutOffPrimary,
+    /// From now on, the orchestrators let the operator elect first.
+    OperatorElects,
     FailExporter(usize),
     Blur(usize, Blur),
     Damage(usize, Damage),
@@ -130,8 +140,27 @@ fn event() -> impl Strategy<Value = Event> {
 }
 
 pub fn history() -> impl Strategy<Value = History> {
+    history_of(event())
+}
+
+/// Histories in which the operator elects, and often has a reason to.
+pub fn elections() -> impl Strategy<Value = History> {
+    let events = prop_oneof![
+        8 => event(),
+        2 => (0..6_usize).prop_map(Event::Lag),
+        1 => (0..6_usize).prop_map(Event::Bounce),
+        3 => select(&[Event::CrashPrimary, Event::CutOffPrimary, Event::EndFaults]),
+        3 => any::<bool>().prop_map(|progress| Event::Run { passes: 3, seconds: 5, progress }),
+    ];
+    history_of(events).prop_map(|mut history| {
+        history.events.insert(0, Event::OperatorElects);
+        history
+    })
+}
+
+fn history_of(event: impl Strategy<Value = Event>) -> impl Strategy<Value = History> {
     let durability = select(&[DurabilityPolicy::AtLeast2, DurabilityPolicy::MultiCellAtLeast2]);
-    (sizes(), durability, proptest::collection::vec(event(), 0..24))
+    (sizes(), durability, proptest::collection::vec(event, 0..24))
         .prop_map(|(sizes, durability, events)| History { sizes, durability, events })
 }
 
@@ -182,6 +211,11 @@ impl World {
             Event::LoseNode(pod) => {
                 self.hurt(pod, |pod| (pod.alive, pod.terminating, pod.stuck) = (false, true, true));
             }
+            Event::Lag(pod) => self.hurt(pod, |pod| pod.lags = true),
+            Event::Bounce(pod) => self.hurt(pod, |pod| pod.follows = false),
+            Event::CrashPrimary => self.hurt_primary(|pod| pod.alive = false),
+            Event::CutOffPrimary => self.hurt_primary(|pod| pod.blur = Some(Blur::Unreachable)),
+            Event::OperatorElects => self.operator_elects = true,
             Event::FailExporter(pod) => self.hurt(pod, |pod| pod.exporter = false),
             Event::Blur(pod, blur) => self.hurt(pod, |pod| pod.blur = Some(blur)),
             Event::Damage(pod, damage) => {
@@ -211,7 +245,7 @@ impl World {
         (self.is_topology_down, self.is_growing, self.is_foreign) = (false, false, false);
         (self.lacks_backups, self.refuses_evictions, self.refuses_departures) = (false, false, false);
         self.secret.get_or_insert(self.password);
-        self.pods.values_mut().for_each(|pod| (pod.stuck, pod.blur) = (false, None));
+        self.pods.values_mut().for_each(|pod| (pod.stuck, pod.lags, pod.blur) = (false, false, None));
     }
 
     /// A person does what the status says about pods that were started with a wrong password while no primary serves.
@@ -242,6 +276,12 @@ impl World {
 
     fn hurt(&mut self, pod: usize, harm: impl FnOnce(&mut Instance)) {
         if let Some(pod) = self.slot(pod).and_then(|slot| self.pods.get_mut(&slot)) {
+            harm(pod);
+        }
+    }
+
+    fn hurt_primary(&mut self, harm: impl FnOnce(&mut Instance)) {
+        if let Some(pod) = self.primary.and_then(|slot| self.pods.get_mut(&slot)) {
             harm(pod);
         }
     }

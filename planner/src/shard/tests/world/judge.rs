@@ -55,6 +55,11 @@ impl World {
                     "a backup begins during a step",
                 );
             }
+            Action::Elect { to, .. } => {
+                check(!self.serves_writes(), "a primary that serves is deposed");
+                let commit = self.volumes[&self.winner(to)].commit;
+                check(commit == Some(self.acknowledged), "the elected primary lacks an acknowledged commit");
+            }
             Action::Reelect(_) => {
                 check(!self.serves_writes(), "an election is repeated while writes are served");
             }

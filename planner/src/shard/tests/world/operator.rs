@@ -57,6 +57,7 @@ impl World {
                     .map(|(slot, _)| BackupTask::Take(name(slot))),
                 from_standbys: true,
                 is_moving: false,
+                is_misled: false,
                 restorable: self.memory.needs_backup(now).then_some(restorable),
                 is_urgent: self.lacks_backups,
                 backlog: self.backlog.map(|_| 1),
@@ -96,7 +97,7 @@ impl World {
     }
 
     /// The pod in a slot, if the operator reaches its pooler.
-    fn reached(&self, slot: Slot) -> Option<&Instance> {
+    pub fn reached(&self, slot: Slot) -> Option<&Instance> {
         self.pods
             .get(&slot)
             .filter(|pod| pod.alive && pod.blur != Some(Blur::Unreachable) && !self.is_topology_down)
@@ -112,7 +113,7 @@ impl World {
             return Roles { unseen: vec!["topology".to_owned()], ..Roles::default() };
         }
         let primary = self.primary.filter(|slot| self.answering(*slot).is_some());
-        let mut roles = Roles { primary: primary.map(name), ..Roles::default() };
+        let mut roles = Roles { primary: primary.map(name), vacancy: self.vacancy(), ..Roles::default() };
         for &slot in &self.registered {
             let is_reader = self.readers.contains(&slot);
             if is_reader && self.cohort.contains(&slot) {
@@ -193,10 +194,10 @@ impl World {
             }
             Action::End { pod, .. } => self.doom(slot_of(pod)),
             Action::HandOver { from, to, .. } if !self.refuses_handovers => {
-                (self.primary, self.fault) = (Some(slot_of(to)), None);
                 self.pods.get_mut(&slot_of(from)).unwrap().follows = true;
-                self.end_promises();
+                self.promote(slot_of(to));
             }
+            Action::Elect { vacancy, to } => self.hold_election(vacancy, to),
             Action::Free(pod) | Action::LeaveCohort(pod) => {
                 self.cohort.remove(&slot_of(pod));
                 self.end_promises();
@@ -204,6 +205,7 @@ impl World {
             Action::Rewind(pod) => self.rewind = Some((slot_of(pod), self.now + REWIND)),
             Action::Recreate { pod, .. } => {
                 self.cohort.remove(&slot_of(pod));
+                self.replicate();
                 self.volumes.insert(slot_of(pod), Volume::default());
                 self.doom(slot_of(pod));
             }

@@ -2,6 +2,9 @@
 
 use super::*;
 
+/// Seconds for which the orchestrators leave an election to the operator.
+const GRACE: u64 = 20;
+
 impl World {
     /// Each pod makes one step, a client writes, and backups and rewinds end when they are due.
     pub fn progress(&mut self) {
@@ -16,9 +19,7 @@ impl World {
         self.follow_consequences();
         if self.serves_writes() {
             self.acknowledged += 1;
-            for slot in self.copies(None) {
-                self.volumes.get_mut(&slot).unwrap().commit = Some(self.acknowledged);
-            }
+            self.replicate();
         }
         if self.backup.take_if(|(_, end)| *end <= self.now).is_some() && self.awaits_backup {
             self.request = None;
@@ -28,6 +29,18 @@ impl World {
         {
             self.volumes.get_mut(&slot).unwrap().damage.take_if(|damage| *damage == Damage::Diverged);
             self.memory.note_rewind(&self.pods[&slot].uid, true, Moment(Duration::from_secs(self.now)));
+        }
+    }
+
+    /// The newest commit reaches enough copies. Lagging standbys get it only if the others are too few.
+    pub fn replicate(&mut self) {
+        let mut copies = self.copies(None);
+        copies.retain(|slot| self.primary == Some(*slot) || !self.pods[slot].lags);
+        if !self.are_enough(&copies) {
+            copies = self.copies(None);
+        }
+        for slot in copies {
+            self.volumes.get_mut(&slot).unwrap().commit = Some(self.acknowledged);
         }
     }
 
@@ -75,7 +88,9 @@ impl World {
             && self.primary.is_some()
             && self.fault != Some(HiddenFault::FullVolume)
         {
-            (pod.follows, volume.commit) = (true, Some(self.acknowledged));
+            if !(pod.lags && pod.follows) {
+                (pod.follows, volume.commit) = (true, Some(self.acknowledged));
+            }
             self.cohort.extend((!pod.is_reader).then_some(slot));
         }
     }
@@ -88,13 +103,15 @@ impl World {
             pod.follows &= pod.serving && damage.is_none();
         }
         let serves = |slot: &Slot| self.pods.get(slot).is_some_and(|pod| pod.serving && !pod.is_reader);
+        self.led = self.primary.map(|slot| (slot, self.now)).or(self.led);
         self.primary = self.primary.filter(serves);
         self.backlog.take_if(|(slot, end)| self.primary != Some(*slot) || *end <= self.now);
         self.backup = self.backup.filter(|(slot, _)| serves(slot) && self.primary.is_some());
         self.awaits_backup &= self.backup.is_some() || self.request.is_none();
         self.rewind = self.rewind.filter(|(slot, _)| self.pods.get(slot).is_some_and(|pod| !pod.terminating));
+        let is_due = !self.operator_elects || self.led.is_none_or(|(_, last)| self.now >= last + GRACE);
         // An election needs all members of the cohort but one.
-        if self.primary.is_none() && self.cohort.iter().filter(|slot| !serves(slot)).count() < 2 {
+        if self.primary.is_none() && is_due && self.cohort.iter().filter(|slot| !serves(slot)).count() < 2 {
             self.elect();
         }
         let newest = self.volumes.values().filter_map(|volume| volume.commit).max().unwrap_or(0);
@@ -110,14 +127,20 @@ impl World {
                 && damage.is_none_or(|damage| damage == Damage::Stranded)
         };
         let Some((&slot, _)) = self.pods.iter().find(is_able) else { return };
-        (self.primary, self.fault) = (Some(slot), None);
         self.cohort.insert(slot);
         self.volumes.get_mut(&slot).unwrap().commit = Some(self.acknowledged);
+        self.promote(slot);
+    }
+
+    pub fn promote(&mut self, slot: Slot) {
+        (self.primary, self.fault) = (Some(slot), None);
+        self.term += 1;
         self.end_promises();
     }
 
-    /// A newer rule lets stranded standbys follow again.
+    /// A newer rule lets stranded standbys follow again. It is replicated like a commit.
     pub fn end_promises(&mut self) {
+        self.replicate();
         for volume in self.volumes.values_mut() {
             volume.damage.take_if(|damage| *damage == Damage::Stranded);
         }
