@@ -12,3 +12,4 @@ mod postgres;
 mod revisions;
 mod tiers;
 mod validate;
+mod votes;

@@ -50,3 +50,6 @@ pub fn updating(probe: Probe, password: &str, port: &str) -> Probe {
         &[password, pgpass::FILE, port],
     )
 }
+
+#[cfg(test)]
+mod tests;

@@ -36,6 +36,7 @@ mod tests {
     /// Replaces pgBackRest in tests: prints its arguments, and returns each requested file, or only those with one
     /// name. `pg_controldata` reports a backup that starts at `$BACKUP_START`. The primary is on timeline 3, unless
     /// a file in the directory holds another answer. A segment in `pg_wal` lists the positions of its records.
+    /// With the file `hangs`, `timeout` expires at once, and prints its limit and the patience that the script leaves.
     const PGBACKREST: &str = "pg_controldata() {
         echo \"Database cluster state:               in archive recovery\"
         echo \"Backup start location:                $BACKUP_START\"
@@ -50,6 +51,11 @@ mod tests {
         *) return 1 ;;
         esac
         [ ! -e down ]
+    }
+    timeout() {
+        [ ! -e hangs ] || { echo $4; trap 'cat ../archive-patience || :' EXIT; return 137; }
+        shift 4
+        \"$@\"
     }
     pgbackrest() {
         echo \"$@\"
@@ -274,6 +280,39 @@ mod tests {
             assert_eq!(output.status.code(), Some(i32::from(bytes.is_none())), "{file}: {output:?}");
             let kept = restored.map(|restored| restored.iter().take_while(|byte| **byte != 0).count());
             assert_eq!(kept, bytes, "{file} with {primary:?}");
+        }
+    }
+
+    #[test]
+    fn an_open_standby_does_not_wait_for_a_repository_that_hangs() {
+        for (file, signal, state, patience, code, seconds) in [
+            (SEGMENT_4, "standby.signal", "ready", "", 1, "3\n6\n"),
+            (SEGMENT_4, "standby.signal", "ready", "6\n", 1, "6\n12\n"),
+            (SEGMENT_4, "standby.signal", "ready", "96\n", 1, "96\n96\n"),
+            (HISTORY_3, "standby.signal", "ready", "24\n", 1, "3\n24\n"),
+            // These have no limit, and must not take a killed command for the end of the archive.
+            (SEGMENT_4, "standby.signal", "starting", "", 137, "0\n"),
+            (SEGMENT_4, "recovery.signal", "ready", "", 137, "0\n"),
+        ] {
+            let files =
+                [("hangs", ""), (signal, ""), ("postmaster.pid", state), ("../archive-patience", patience)];
+            let (output, _) = restore_among(file, &files, "", "0/0");
+            assert_eq!(output.status.code(), Some(code), "{file} {files:?}");
+            assert_eq!(String::from_utf8(output.stdout).unwrap(), seconds, "{file} {files:?}");
+        }
+    }
+
+    #[test]
+    fn a_rewound_instance_gets_no_history_until_it_is_promoted() {
+        let (rewound, restored) = ("BACKUP METHOD: pg_rewind\n", "BACKUP METHOD: streamed\n");
+        let (open, leads) = (("postmaster.pid", "ready"), settings("synchronous_standby_names = 'a'\n"));
+        for (files, gets_history) in [
+            (vec![PROMISE, ("backup_label", rewound)], false),
+            (vec![("backup_label.old", rewound)], false),
+            (vec![("backup_label.old", rewound), ("backup_label", restored)], true),
+            (vec![("backup_label.old", rewound), open, leads], true),
+        ] {
+            assert_eq!(handed(&files, "0/0"), (true, gets_history), "{files:?}");
         }
     }
 

@@ -6,6 +6,7 @@ mod etcd;
 mod internal_tls;
 mod network_policy;
 mod observability;
+mod orchestrators;
 mod own_image;
 mod properties;
 mod restore;

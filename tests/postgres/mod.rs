@@ -45,9 +45,24 @@ impl Server {
         let arguments = ["--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--locale=C"];
         let output = server.command("initdb").args(arguments).output().unwrap();
         assert!(output.status.success(), "{output:?}");
-        let sockets = format!("unix_socket_directories = '{}'\n", server.directory.path().display());
-        fs::write(server.file("postgresql.conf"), sockets + BASE).unwrap();
+        server.configure();
         Some(server)
+    }
+
+    /// A standby of this server, which must be running.
+    pub fn standby(&self) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let standby = Self { version: self.version, programs: self.programs.clone(), directory };
+        let arguments = ["--no-sync", "--checkpoint=fast", "-R", "-U", "postgres", "-h", self.host(), "-D"];
+        let output = self.command("pg_basebackup").args(arguments).arg(standby.file("")).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        standby.configure();
+        standby
+    }
+
+    fn configure(&self) {
+        let sockets = format!("unix_socket_directories = '{}'\n", self.host());
+        fs::write(self.file("postgresql.conf"), sockets + BASE).unwrap();
     }
 
     /// Starts the server with a file, and logs in. Fails with the log.

@@ -44,7 +44,7 @@ check_source() {
         [ "$state" = standby ] || break
     done
     case $state in
-    acknowledged) return ;;
+    acknowledged) return 0 ;;
     standby) ;;
     '' | *[!0-9A-F]*) refuse "nothing is rewound, because the source does not tell if it is the primary" ;;
     *)
@@ -61,7 +61,7 @@ check_source() {
 # After a rewind, the pooler resets the synchronous standbys, but still believes that they are set. So it would not set them
 # for its next promotion, and commits would have one copy. `pg_ctl` makes them the default.
 save_synchronous_standbys() {
-    if line=$(grep -s '^synchronous_standby_names' "$PGDATA/postgresql.auto.conf"); then
+    if line=$(grep -s "^synchronous_standby_names = '[^']" "$PGDATA/postgresql.auto.conf"); then
         printf '%s\n' "$line" >"$VOLUME/synchronous.new"
         sync "$VOLUME/synchronous.new"
         mv "$VOLUME/synchronous.new" "$VOLUME/synchronous.conf"
@@ -76,18 +76,16 @@ segment() {
 # Copies the WAL after the position $1 of timeline $2, and leaves a notice for the operator.
 keep_wal() {
     directory=$KEPT/$(date -u +%Y%m%dT%H%M%SZ) first=$(segment "$1") found=0 kept=0
-    # Later files are old ones that wait to be used again.
-    last=$(for end in "$1" $(control 'Latest checkpoint location' 'Minimum recovery ending location'); do
-        segment "$end"
-    done | sort -n | tail -n 1)
+    printf '%s\n' "$KEPT"/*Z | sort -r | tail -n "+$REWINDS" | while read -r old; do rm -r "$old"; done
     mkdir -p "$directory"
-    printf '%s\n' "$KEPT"/*Z | sort -r | tail -n "+$((REWINDS + 1))" | while read -r old; do rm -r "$old"; done
     for file in "$PGDATA"/pg_wal/????????????????????????; do
-        [ -f "$file" ] || continue
+        # A file that waits to be used again has another position in its header. The control file does not tell where the
+        # WAL ends, because a standby may have more than it has replayed.
+        address=$(od -An -tu8 -j8 -N8 "$file" 2>/dev/null) || continue
         name=${file##*/}
         number=${name#????????}
         number=$((0x${number%????????} << 8 | 0x${number#????????}))
-        [ $((0x${name%????????????????} >= $2 && number >= first && number <= last)) = 1 ] || continue
+        [ $((0x${name%????????????????} >= $2 && number >= first && number == ${address:-0} >> 24)) = 1 ] || continue
         found=$((found + 1))
         # The rewind needs space too.
         free=$(($(stat -f -c '%a * %S' "$KEPT") >> 20))
