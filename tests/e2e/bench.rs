@@ -217,6 +217,13 @@ pub async fn operator_is_scaled(node: &Node) -> anyhow::Result<()> {
     timeout(PATIENCE, scaled).await.context("the operator does not run as it should")?
 }
 
+/// The addresses of the operator's replicas, as a set for `nft`.
+pub async fn operator_addresses(node: &Node) -> anyhow::Result<String> {
+    let get = ["-n", OPERATOR_NAMESPACE, "get", "pods", "-o", "jsonpath={.items[*].status.podIP}"];
+    let addresses = node.kubectl().must(get).await?;
+    Ok(format!("{{ {} }}", addresses.trim().replace(' ', ", ")))
+}
+
 pub async fn delete_namespace(node: &Node, name: &str) -> anyhow::Result<()> {
     let namespaces: Api<Namespace> = Api::all(node.client());
     if let Some(namespace) = namespaces.get_opt(name).await? {

@@ -11,7 +11,7 @@ use testbed::Node;
 use tokio_postgres::Client;
 
 use super::backups::{ended, request};
-use super::failover::fail_over;
+use super::failover::{fail_over, without_pod};
 use super::failures::scale_operator;
 use super::handover::switch_in_turns;
 use super::logins::written;
@@ -108,16 +108,7 @@ pub async fn no_session_stays_on_a_former_primary(bench: &mut Bench) -> anyhow::
     let former = seen.primary().context("nobody leads")?;
     let login = login(cluster, node, &secret, &secret.own_service()).await?;
     scale_operator(node, &cluster.report, 0).await?;
-    // The pod must not return before the election.
-    let machine = cluster.kubectl(&["get", "nodes", "-o", "name"]).await?;
-    cluster.show(&["cordon", machine.trim()]).await?;
-    let elected = async {
-        cluster.show(&["delete", "pod", former]).await?;
-        cluster.advance(20).await
-    };
-    let elected = elected.await;
-    cluster.show(&["uncordon", machine.trim()]).await?;
-    elected?;
+    without_pod(cluster, former, cluster.advance(20)).await?;
     let stray = patiently(|| async {
         let session = login.connect().await?;
         session.query_one("select from pg_stat_wal_receiver", &[]).await?;

@@ -15,7 +15,7 @@ pub use superuser::{NAMESPACE, an_updated_cluster_gets_the_superuser, poolers_ha
 
 use super::failover::another_primary;
 use super::handover::request;
-use crate::bench::{Bench, OPERATOR_NAMESPACE};
+use crate::bench::{Bench, operator_addresses};
 use crate::cluster::{Cluster, Seen, is_ready, patiently};
 use crate::consensus::Consensus;
 use crate::history::Clients;
@@ -212,13 +212,11 @@ fn report_pauses(report: &Report, clients: &Clients, from: Instant) {
 }
 
 pub async fn a_cut_off_operator_deposes_nobody(bench: &mut Bench) -> anyhow::Result<()> {
-    const ADDRESSES: [&str; 6] =
-        ["-n", OPERATOR_NAMESPACE, "get", "pods", "-o", "jsonpath={.items[*].status.podIP}"];
     let trial = Trial::begin(bench, "the operator cut off from the primary").await?;
     let cluster = trial.cluster;
     let before = Consensus::ask(cluster).await?;
-    let replicas = trial.node.kubectl().must(ADDRESSES).await?.trim().replace(' ', ", ");
-    let (inbound, outbound) = (format!("ip saddr {{ {replicas} }}"), format!("ip daddr {{ {replicas} }}"));
+    let replicas = operator_addresses(trial.node).await?;
+    let (inbound, outbound) = (format!("ip saddr {replicas}"), format!("ip daddr {replicas}"));
     trial.drop_packets(Primary, &inbound, &outbound).await?;
     trial.run(&[Wait(Duration::from_secs(20)), Writes]).await?;
     let dropped = trial.firewall(Primary, "list chain inet cut i").await?;

@@ -29,15 +29,31 @@ pub async fn a_deleted_primary_is_replaced(bench: &mut Bench) -> anyhow::Result<
     a_member_can_use_the_archive(cluster).await
 }
 
-/// A paused operator does not hand over. So the pod ends after its wait, and the orchestrators elect a primary.
+/// A paused operator neither hands over nor elects. So the pod ends after its wait, and the orchestrators elect a primary.
 pub async fn fail_over(cluster: &Cluster) -> anyhow::Result<()> {
     let primary = primary(cluster).await?;
     pause(cluster).await?;
-    cluster.show(&["delete", "pod", &primary, "--wait=false"]).await?;
-    let mut seen = another_primary(cluster, &primary).await?;
+    let mut seen = without_pod(cluster, &primary, another_primary(cluster, &primary)).await?;
     seen.pods.retain(|pod| pod.name_any() != primary);
     cluster.secret_leads_to_primary(&seen).await.context("while the cluster is paused")?;
     set_paused(cluster, "null").await
+}
+
+/// Deletes a pod, and keeps it away until a wait has ended. It could otherwise be back before the orchestrators elect.
+pub async fn without_pod<T>(
+    cluster: &Cluster,
+    pod: &str,
+    wait: impl Future<Output = anyhow::Result<T>>,
+) -> anyhow::Result<T> {
+    let machine = cluster.kubectl(&["get", "nodes", "-o", "name"]).await?;
+    cluster.show(&["cordon", machine.trim()]).await?;
+    let waited = async {
+        cluster.show(&["delete", "pod", pod]).await?;
+        wait.await
+    };
+    let waited = waited.await;
+    cluster.show(&["uncordon", machine.trim()]).await?;
+    waited
 }
 
 /// A standby that has voted gets archived WAL only with the consent of its primary. It needs this after a long absence.

@@ -79,6 +79,7 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
         internal_tls::NAMESPACE,
         neighbors::NAMESPACE,
         network_policies::NAMESPACE,
+        password::NAMESPACE,
         rollout::NAMESPACE,
         stranded::NAMESPACE,
     ];
@@ -168,6 +169,7 @@ pub const SCENARIOS: &[Scenario] = &[
         password::a_quorum_with_a_wrong_password_recovers,
         "A wrong password for two of three instances"
     ),
+    scenario!(password::older_poolers_need_the_password, "A changed and a wrong password in revision 6"),
     scenario!(password::a_lost_password_is_restored, "The password Secret is deleted"),
     scenario!(
         logins::a_role_writes_while_its_password_changes,

@@ -2,17 +2,22 @@
 
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use kube::ResourceExt;
 use multigres_crds::v1alpha1::{SecretKeyReference, Truth};
+use testbed::Node;
 
 use super::failover::primary;
 use super::failures::scale_operator;
-use crate::bench::Bench;
+use super::handover::switch_in_turns;
+use super::rollout::untouched;
+use crate::bench::{Bench, delete_namespace, two_cells};
 use crate::cluster::{Cluster, INTERVAL, PATIENCE, Seen};
 use crate::connection::Connection;
 use crate::episode::Episode;
 
+/// Namespace of a cluster of revision 6.
+pub const NAMESPACE: &str = "passwords";
 /// Time in which the operator reacts. It looks at a shard every ten seconds.
 const A_MINUTE: Duration = Duration::from_mins(1);
 
@@ -23,13 +28,55 @@ const WRONG: &str = "d3Jvbmc=";
 /// Annotation of pods that were started after a change of the password.
 const VERSION: &str = "multigres.com/password-version";
 
-/// A user changes the password in its Secret. The operator changes it in PostgreSQL, updates the connection Secret,
-/// and then replaces the pods one at a time.
+/// A user changes the password in its Secret. The operator changes it in PostgreSQL and in the connection Secret. No pod is
+/// replaced, and the standbys can log in to the next primary.
 pub async fn a_changed_password_is_applied(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, _) = bench.cluster().await?;
-    let password = Password::of(cluster).await?;
-    let episode = Episode::begin(cluster, "the superuser's password changed");
-    password.overwrite(cluster, ENCODED).await?;
+    let before = cluster.see().await?;
+    let episode = Episode::begin(cluster, "the superuser's password changed").disrupting_none();
+    change(cluster).await?;
+    episode.end(cluster).await?;
+
+    let episode = Episode::begin(cluster, "a switchover with the changed password");
+    switch_in_turns(cluster, 1).await?;
+    episode.end(cluster).await?;
+    let replaced = untouched(&before, &cluster.see().await?, false);
+    ensure!(replaced.is_empty(), "replaced for a password: {replaced:?}");
+    Ok(())
+}
+
+/// Both standbys are restarted with a wrong password. They cannot log in to the primary, so no write is acknowledged.
+pub async fn a_quorum_with_a_wrong_password_recovers(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, node) = bench.cluster().await?;
+    let seen = cluster.see().await?;
+    let mut standbys: Vec<String> = seen.pods.iter().map(ResourceExt::name_any).collect();
+    standbys.retain(|pod| seen.primary() != Some(pod.as_str()));
+    // While a standby runs, it may be about to stream.
+    lock_out(cluster, node, &standbys, &[Truth::False, Truth::Unknown]).await
+}
+
+/// Before revision 7, poolers log in with the password that they were started with. So a change replaces the pods one at a
+/// time. With a wrong one in the primary and a standby, nobody is elected: each of them may have acknowledged writes.
+pub async fn older_poolers_need_the_password(bench: &mut Bench) -> anyhow::Result<()> {
+    let mut manifest = two_cells().within(NAMESPACE);
+    manifest.text = manifest.text.replacen("\nspec:\n", "\nspec:\n  workloadRevision: 6\n", 1);
+    let cluster = Cluster::online(&bench.node, &bench.report, manifest).await?;
+    let episode = Episode::begin(&cluster, "the superuser's password changed in revision 6");
+    change(&cluster).await?;
+    let replaced = |seen: &Seen| seen.pods.iter().all(|pod| pod.annotations().contains_key(VERSION));
+    cluster.until("all pods were started with the new password", replaced).await?;
+    episode.end(&cluster).await?;
+
+    let standby = cluster.see().await?.standby().context("there is a standby")?;
+    let pods = [standby, primary(&cluster).await?];
+    lock_out(&cluster, &bench.node, &pods, &[Truth::False]).await?;
+    drop(cluster);
+    delete_namespace(&bench.node, NAMESPACE).await
+}
+
+/// Changes the password in its Secret, and gives it to the client once the connection Secret has it.
+async fn change(cluster: &Cluster) -> anyhow::Result<()> {
+    Password::of(cluster).await?.overwrite(cluster, ENCODED).await?;
     let updated = async {
         while Connection::made(cluster.client(), &cluster.manifest).await?.password.as_deref() != Some(OTHER)
         {
@@ -41,35 +88,29 @@ pub async fn a_changed_password_is_applied(bench: &mut Bench) -> anyhow::Result<
         .await
         .context("the connection Secret does not get the new password")??;
     cluster.journal.use_password(OTHER.to_owned());
-    let replaced = |seen: &Seen| seen.pods.iter().all(|pod| pod.annotations().contains_key(VERSION));
-    cluster.until("all pods were started with the new password", replaced).await?;
-    episode.end(cluster).await
+    Ok(())
 }
 
-/// While the operator is down, two of three instances are restarted with a wrong password, the primary among them.
-/// Each of them may have acknowledged writes, so no primary can be elected. With the right password, the shard
-/// recovers without a lost write.
-pub async fn a_quorum_with_a_wrong_password_recovers(bench: &mut Bench) -> anyhow::Result<()> {
-    let (cluster, node) = bench.cluster().await?;
-    let standby = cluster.see().await?.standby().context("there is a standby")?;
-    let primary = primary(cluster).await?;
+/// Restarts pods with a wrong password while the operator is down. The status must name them, and have one of the values
+/// of `serving`. With the right password, the shard recovers without a lost write.
+async fn lock_out(cluster: &Cluster, node: &Node, pods: &[String], serving: &[Truth]) -> anyhow::Result<()> {
     let password = Password::of(cluster).await?;
-    let episode = Episode::begin(cluster, "a wrong password, and a standby and the primary restarted");
-    let episode = episode.disrupting_all();
+    let episode = Episode::begin(cluster, "two instances restarted with a wrong password").disrupting_all();
     scale_operator(node, &cluster.report, 0).await?;
     password.overwrite(cluster, WRONG).await?;
-    restart(cluster, &standby).await?;
-    restart(cluster, &primary).await?;
+    for pod in pods {
+        restart(cluster, pod).await?;
+    }
     scale_operator(node, &cluster.report, 2).await?;
-    let serves_nothing = |seen: &Seen| {
-        seen.database().serving_writes == Truth::False && names_locked_out_pods(seen, &[&standby, &primary])
-    };
+    let serves_nothing =
+        |seen: &Seen| serving.contains(&seen.database().serving_writes) && names_locked_out_pods(seen, pods);
     cluster.until("the status says that nothing is served, and why", serves_nothing).await?;
     cluster.show(&["get", "multigrescluster"]).await?;
 
     password.restore(cluster).await?;
-    restart(cluster, &standby).await?;
-    restart(cluster, &primary).await?;
+    for pod in pods {
+        restart(cluster, pod).await?;
+    }
     episode.end(cluster).await
 }
 
@@ -90,7 +131,7 @@ pub async fn a_lost_password_is_restored(bench: &mut Bench) -> anyhow::Result<()
 }
 
 /// True if the status names the instances that cannot log in to PostgreSQL.
-fn names_locked_out_pods(seen: &Seen, pods: &[&str]) -> bool {
+fn names_locked_out_pods(seen: &Seen, pods: &[String]) -> bool {
     let says = |(status, reason, message): (&str, &str, &str)| {
         (status, reason) == ("True", "PasswordMismatch") && pods.iter().all(|pod| message.contains(pod))
     };
@@ -121,7 +162,7 @@ impl Password {
             loop {
                 let value = cluster.kubectl(&args).await?;
                 if !value.is_empty() {
-                    anyhow::ensure!(value == self.right, "another password was made over the data");
+                    ensure!(value == self.right, "another password was made over the data");
                     return Ok(());
                 }
                 tokio::time::sleep(Duration::from_millis(200)).await;

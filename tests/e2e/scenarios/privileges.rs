@@ -80,7 +80,12 @@ pub async fn an_owner_gets_only_what_it_declares(bench: &mut Bench) -> anyhow::R
 
     admin.run(&set_password("postgres", "set by hand")).await?;
     declare(cluster, &[]).await?;
-    admin.run("select").await.context("the password of the superuser was not reverted")?;
+    // The socket asks for no password.
+    let login = r#"PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE") psql -Xw -h 127.0.0.1 -U postgres -c select"#;
+    cluster
+        .shell_beside_postgres(&admin.pod, login)
+        .await
+        .context("the password of the superuser was not reverted")?;
     admin
         .run(&format!(
             "drop schema postgres, multigres_shard cascade; drop table public.kept; drop role {LEGACY}"
@@ -162,7 +167,7 @@ async fn shadow(admin: &Admin<'_>) -> anyhow::Result<()> {
     let own = admin.as_client(&format!("select {shown}")).await?;
     ensure!(own == r#""$user", public|none|on|on|off|ISO, MDY|0"#, "the superuser has the settings {own}");
     let end = "select count(pg_terminate_backend(pid)) from pg_stat_activity \
-               where usename = 'postgres' and backend_type = 'client backend' and state = 'idle'";
+               where usename in ('postgres', 'multigres_pooler') and backend_type = 'client backend' and state = 'idle'";
     admin.run(end).await.map(drop)
 }
 

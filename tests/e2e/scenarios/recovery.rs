@@ -245,7 +245,7 @@ async fn middle_history(cluster: &Cluster) -> anyhow::Result<String> {
     bail!("changes of the primary cause backups, although the archive works")
 }
 
-/// Kills the pod of the primary. A paused operator does not hand over, so the orchestrator elects the next one.
+/// Kills the pod of the primary. A paused operator does not hand over, so the next one is elected.
 async fn crash(cluster: &Cluster) -> anyhow::Result<()> {
     let former = primary(cluster).await?;
     pause(cluster).await?;

@@ -26,7 +26,7 @@ use crate::report::Report;
 
 /// Namespace of a cluster without a client.
 pub const NAMESPACE: &str = "stranded";
-/// Longest time until writes are served again. The operator acts after one minute.
+/// Longest time until writes are served again.
 const BOUND: Duration = Duration::from_mins(2);
 /// Sometimes the orchestrators elect another primary before the operator acts. The fault is then caused again.
 const ATTEMPTS: usize = 4;
@@ -34,6 +34,8 @@ const RECRUIT: &str = "/consensus.MultiPoolerConsensus/Recruit";
 /// The gRPC port of a pooler.
 const GRPC: u16 = 16001;
 const FREED: &str = "reason=StandbyFreed";
+/// Events of the operator's remedies. Those after the first are for standbys that cannot vote, or that stream again.
+const REMEDIES: [&str; 4] = ["FailoverTriggered", "PodEvicted", "PodDeleted", "StandbyFreed"];
 
 #[derive(Clone, PartialEq, Message)]
 struct RecruitRequest {
@@ -97,7 +99,7 @@ pub async fn a_stranded_standby_follows_again(bench: &mut Bench) -> anyhow::Resu
 }
 
 /// All standbys are recruited for an election that never ends. No standby then acknowledges writes, and the
-/// orchestrators usually elect no other leader, because they can reach the old one. The operator evicts the old leader.
+/// orchestrators usually elect no other leader, because they can reach the old one. The operator elects one.
 pub async fn a_primary_with_only_stranded_standbys_is_replaced(bench: &mut Bench) -> anyhow::Result<()> {
     let (node, report) = (&bench.node, &bench.report);
     let (client, manifest) = (node.client(), two_cells().within(NAMESPACE));
@@ -107,7 +109,7 @@ pub async fn a_primary_with_only_stranded_standbys_is_replaced(bench: &mut Bench
         strand_all(node, report, &manifest).await?;
         let events = node.kubectl().must(events).await?;
         idle::until_ready(&client, &manifest).await?;
-        if ["PodEvicted", "PodDeleted", "StandbyFreed"].iter().any(|reason| events.contains(reason)) {
+        if REMEDIES.iter().any(|reason| events.contains(reason)) {
             return delete_namespace(node, NAMESPACE).await;
         }
         report.note("the orchestrators were faster than the operator");

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, ensure};
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
 use kube::{Api, ResourceExt};
+use multigres_operator::build::ports::{PGCTLD_HTTP, POOLER_HTTP};
 use testbed::Node;
 use tokio::time::{sleep, timeout};
 
@@ -26,7 +27,7 @@ pub const PATIENT: [usize; 2] = [1, 2];
 const PRELUDE: &str = r#"
 sql() { PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE") psql -XAtq "$0" -c "$1"; }
 signal() {
-    for name in $(grep -lsx postgres /proc/[0-9]*/comm); do
+    for name in $(grep -ls ^postgres /proc/[0-9]*/comm); do
         process=${name%/comm}
         kill -s "$1" "${process#/proc/}" || true
     done
@@ -36,7 +37,7 @@ signal() {
 const HOLD: &str = r#"echo hold=1 >>"$PGDATA/postgresql.conf"; signal KILL"#;
 const END_HOLD: &str = r#"if grep -qs ^hold=1 "$0"; then sed -i /^hold=1/d "$0"; fi"#;
 /// Every command of pgBackRest reads this file, and waits if it is a pipe.
-const HANG: &str = r#"f=$(find /backups -name archive.info); mv "$f" "$f.kept"; mkfifo "$f""#;
+const HANG: &str = r#"f=$(find /backups -name archive.info | grep .); mv "$f" "$f.kept"; mkfifo "$f""#;
 const END_HANG: &str = r#"for f in $(find /backups -name archive.info -type p); do
     mv "$f" "$f.pipe"; mv "$f.kept" "$f"; : <>"$f.pipe"; rm "$f.pipe"
 done"#;
@@ -70,7 +71,7 @@ pub enum Step {
     Crash(Voter),
     /// PostgreSQL is killed, and cannot start.
     Down(Voter),
-    /// All packets of the pod are dropped, as if its node had died.
+    /// The connections of the pod carry no packets, as if its node had died.
     Silence(Voter),
     /// PostgreSQL can start again, and the pod is reachable.
     Up(Voter),
@@ -160,7 +161,13 @@ impl<'a> Trial<'a> {
             Step::Resume(voter) => self.insist(voter, "signal CONT").await,
             Step::Crash(voter) => self.insist(voter, "signal KILL").await,
             Step::Down(voter) => self.insist(voter, HOLD).await,
-            Step::Silence(voter) => patiently(|| self.drop_packets(voter, "iif != lo", "oif != lo")).await,
+            Step::Silence(voter) => {
+                // Failed probes would restart the containers, each time after a longer delay.
+                let probes = format!("{{ {POOLER_HTTP}, {PGCTLD_HTTP} }}");
+                let inbound = format!("iif != lo tcp dport != {probes}");
+                let outbound = format!("oif != lo tcp sport != {probes}");
+                patiently(|| self.drop_packets(voter, &inbound, &outbound)).await
+            }
             Step::Up(voter) => patiently(|| self.bring_up(voter)).await,
             Step::HangRepository => self.shell(Voter::First, HANG, "").await.map(drop),
             Step::ReleaseRepository(voter) => self.insist(voter, END_HANG).await,

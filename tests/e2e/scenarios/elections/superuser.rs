@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use kube::ResourceExt;
+use multigres_planner::logins::POOLER;
 
 use crate::bench::{Bench, delete_namespace, two_cells};
 use crate::cluster::Cluster;
@@ -36,7 +37,7 @@ async fn each_pooler_uses_it(cluster: &Cluster) -> anyhow::Result<()> {
     for pod in cluster.ready().await?.pods {
         let name = pod.name_any();
         let users = cluster.local_sql(&name, USERS).await?;
-        ensure!(users.lines().any(|user| user.trim() == "multigres"), "{name} has only sessions of: {users}");
+        ensure!(users.lines().any(|user| user.trim() == POOLER), "{name} has only sessions of: {users}");
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Layouts about which admission warns. Their writes really stop with a worker, and return with it.
+//! Layouts about which admission warns. Their writes really stop with a worker, unless the operator can elect.
 
 use std::time::{Duration, Instant};
 
@@ -7,8 +7,8 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use testbed::NodeFault;
 
-use super::faults::{make_primary, worker_of, worker_of_primary};
-use super::{CLIENTS, layouts};
+use super::faults::{Fault, make_primary, worker_of, worker_of_primary};
+use super::{CLIENTS, layouts, survives};
 use crate::bench::Bench;
 use crate::cluster::{Cluster, Seen};
 use crate::history::Clients;
@@ -21,6 +21,7 @@ pub async fn a_cell_with_most_voters_stops_writes(bench: &mut Bench) -> anyhow::
     stops_with(bench, &cluster, &clients, 0).await
 }
 
+/// Only the operator is left to elect a primary.
 pub async fn the_only_orchestrator_dies_with_the_primary(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, clients) = layouts::one_orchestrator(bench).await?;
     let orchestrator = cluster.api::<Pod>().get("shop-multiorch-zone-a-0").await?;
@@ -30,7 +31,7 @@ pub async fn the_only_orchestrator_dies_with_the_primary(bench: &mut Bench) -> a
     make_primary(&cluster, &neighbor.context("no instance shares its node")?.name_any()).await?;
     cluster.settled().await?;
     clients.until_steady(&CLIENTS).await?;
-    stops_with(bench, &cluster, &clients, worker).await
+    survives(bench, &cluster, &clients, &[(Fault::Node(NodeFault::Killed), 0, Duration::ZERO)]).await
 }
 
 /// A drain evicts one instance, which cannot follow its backup volume. The status says what the drain waits for.
