@@ -173,7 +173,8 @@ mod tests {
     #[test]
     fn only_durations_are_logged_with_debug_formatting() {
         crate::sources::each(|name, text| {
-            for (at, _) in text.match_indices('?') {
+            let is_rust = name.rsplit('.').next() == Some("rs");
+            for (at, _) in text.match_indices('?').filter(|_| is_rust) {
                 let (before, after) = (&text[..at], &text[at + 1..]);
                 let is_field = before.ends_with([' ', '(']) && after.starts_with(char::is_lowercase);
                 let is_duration = DURATIONS.iter().any(|duration| after.starts_with(duration));

@@ -207,13 +207,8 @@ mod tests {
     }
 
     /// Files that may use other locks: they guard a map that follows a watch, or nothing that outlives a call.
-    const OTHERS: [&str; 5] = [
-        "src/controllers/shard/failover.rs",
-        "src/memory.rs",
-        "src/observe.rs",
-        "src/observe/cluster_index.rs",
-        "src/observe/classes.rs",
-    ];
+    const OTHERS: [&str; 4] =
+        ["src/memory.rs", "src/observe.rs", "src/observe/cluster_index.rs", "src/observe/classes.rs"];
 
     #[test]
     fn shared_state_about_objects_is_always_a_per_object() {

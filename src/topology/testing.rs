@@ -3,7 +3,6 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::http::header::CONTENT_TYPE;
@@ -15,7 +14,7 @@ use tonic::Code;
 
 use super::proto::multigres::MultiPooler;
 use super::registered::Registered;
-use super::{Error, Pods, Tenant};
+use super::{Pods, Tenant};
 
 pub const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 const STATUS: HeaderName = HeaderName::from_static("grpc-status");
@@ -60,14 +59,9 @@ pub async fn serve(methods: Router) -> Registered<MultiPooler> {
 /// Pods whose names are those of their clusters and `-running`.
 struct Running;
 
-#[async_trait]
 impl Pods for Running {
     fn instance(&self, name: &str) -> Option<(String, Option<IpAddr>)> {
         Some((name.strip_suffix("-running")?.to_owned(), Some(LOCALHOST)))
-    }
-
-    async fn orchestrators(&self, _: &str) -> Result<Vec<IpAddr>, Error> {
-        Ok(Vec::new())
     }
 }
 

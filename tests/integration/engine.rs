@@ -79,10 +79,6 @@ impl Topology for Joined {
         let (id, ended) = ("20260101-020000F".to_owned(), Timestamp::now());
         Ok(Run::Done(StoredBackup { id, ended, complete: true, ..StoredBackup::default() }))
     }
-
-    async fn trigger_recovery(&self, _: &Access, _: &str) -> Result<Option<Vec<String>>, Error> {
-        Ok(Some(Vec::new()))
-    }
 }
 
 pub async fn config(kubeconfig: &Path) -> Config {

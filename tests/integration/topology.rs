@@ -11,14 +11,13 @@ use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::{Context as _, bail};
-use async_trait::async_trait;
 use futures::future::join_all;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, Truth};
 use multigres_operator::topology::desired::{
     cell_key, database_key, desired_cell, desired_database, mark_key, pooler_id, pooler_key,
 };
 use multigres_operator::topology::proto::multigres::{
-    Id, MultiOrch, MultiPooler, PoolerServingStatus, PoolerType, ShardKey,
+    Id, MultiPooler, PoolerServingStatus, PoolerType, ShardKey,
 };
 use multigres_operator::topology::{
     Access, Client, ClientCredentials, ComponentTls, Error, Etcd, Pods, RecordWrite, Tenant, Topology,
@@ -152,17 +151,12 @@ fn access(address: &str, credentials: Option<ClientCredentials>) -> Access {
     Access { tenant, address: address.to_owned(), root: ROOT.to_owned(), credentials, components: None }
 }
 
-/// The pods of a namespace, all on this machine: `c-0` and `c-1` of the cluster `c`, and an orchestrator in `zone1`.
+/// The pods of a namespace, all on this machine: `c-0` and `c-1` of the cluster `c`.
 struct Local;
 
-#[async_trait]
 impl Pods for Local {
     fn instance(&self, name: &str) -> Option<(String, Option<IpAddr>)> {
         ["c-0", "c-1"].contains(&name).then(|| ("c".to_owned(), Some(Ipv4Addr::LOCALHOST.into())))
-    }
-
-    async fn orchestrators(&self, cell: &str) -> Result<Vec<IpAddr>, Error> {
-        Ok(Vec::from_iter((cell == "zone1").then_some(Ipv4Addr::LOCALHOST.into())))
     }
 }
 
@@ -372,7 +366,7 @@ async fn an_invalid_server_certificate_of_etcd_is_rejected() -> anyhow::Result<(
     Ok(())
 }
 
-/// An etcd replaces the orchestrator. It responds to the call with an error, but only if it accepts the
+/// An etcd replaces the pooler. It responds to the call with an error, but only if it accepts the
 /// certificate.
 #[tokio::test]
 async fn only_the_internal_certificate_of_the_cluster_is_accepted() -> anyhow::Result<()> {
@@ -381,18 +375,16 @@ async fn only_the_internal_certificate_of_the_cluster_is_accepted() -> anyhow::R
     let component = Server::start_with(Some(&pki), &[]).await?;
     present(component.dir.path(), &pki.authority.server_named(&[NAME])?)?;
     Client.ensure_cell(&topology.access(), &cell(&topology.address)).await?;
-    let (host, port) = component.address.split_once(':').context("an address with a port")?;
-    let orch = MultiOrch {
-        hostname: host.to_owned(),
-        port_map: [("grpc".to_owned(), port.parse()?)].into(),
-        ..MultiOrch::default()
-    };
-    topology.put(&format!("{ROOT}/zone1/orchs/multiorch-zone1-0/Orch"), orch.encode_to_vec()).await;
+    let (_, port) = component.address.split_once(':').context("an address with a port")?;
+    let id = pooler_id(&shard(), "zone1", "main", 0);
+    let port_map = [("grpc".to_owned(), port.parse()?)].into();
+    let record = MultiPooler { port_map, ..pooler(&id, "0-inf", PoolerType::Primary) };
+    topology.put(&pooler_key(&format!("{ROOT}/zone1"), &id), record.encode_to_vec()).await;
 
     let call = async |credentials: ClientCredentials, name: &str| {
         let components = ComponentTls { credentials, server_name: name.to_owned() };
         let access = Access { components: Some(components), ..topology.access() };
-        Client.trigger_recovery(&access, "zone1").await
+        Client.query(&access, &id, String::new()).await
     };
     let answer = call(pki.client()?, NAME).await.unwrap_err();
     assert!(answer.is_unimplemented(), "{answer}: {}", answer.why());
@@ -407,7 +399,7 @@ async fn only_the_internal_certificate_of_the_cluster_is_accepted() -> anyhow::R
         assert!(error.why().contains(expected), "{}", error.why());
     }
     let impostor = ClientCredentials { authority: pki.client()?.authority, ..stranger };
-    let in_plain_text = Client.trigger_recovery(&topology.access(), "zone1").await;
+    let in_plain_text = Client.query(&topology.access(), &id, String::new()).await;
     for (who, answer) in [("an impostor", call(impostor, NAME).await), ("plain text", in_plain_text)] {
         assert!(!answer.is_err_and(|error| error.is_unimplemented()), "{who} was let in");
     }
@@ -459,23 +451,17 @@ async fn an_unreachable_pooler_is_named_and_stays_registered() -> anyhow::Result
 }
 
 #[tokio::test]
-async fn recovery_calls_an_orchestrator_of_the_cell() -> anyhow::Result<()> {
+async fn a_query_needs_a_registered_pooler_that_answers() -> anyhow::Result<()> {
     let server = Server::start().await?;
-    let access = server.access();
-    let error = Client.trigger_recovery(&access, "zone1").await.unwrap_err();
-    assert_eq!(error.to_string(), "cell zone1 is not registered");
+    let (access, id) = (server.access(), pooler_id(&shard(), "zone1", "main", 0));
+    let error = async || Client.query(&access, &id, String::new()).await.unwrap_err();
+    assert_eq!(error().await.to_string(), "cell zone1 is not registered");
 
     Client.ensure_cell(&access, &cell(&server.address)).await?;
-    let error = Client.trigger_recovery(&access, "zone1").await.unwrap_err();
-    assert_eq!(error.to_string(), "an orchestrator of cell zone1 is not registered");
+    assert_eq!(error().await.to_string(), format!("pooler {} is not registered", id.name));
 
-    let gone = MultiOrch {
-        hostname: "127.0.0.1".to_owned(),
-        port_map: [("grpc".to_owned(), 1)].into(),
-        ..MultiOrch::default()
-    };
-    server.put(&format!("{ROOT}/zone1/orchs/multiorch-zone1-0/Orch"), gone.encode_to_vec()).await;
-    let error = Client.trigger_recovery(&access, "zone1").await.unwrap_err();
-    assert_eq!(error.reason().as_str(), "TopologyUnreachable");
+    let gone = pooler(&id, "0-inf", PoolerType::Replica);
+    server.put(&pooler_key(&format!("{ROOT}/zone1"), &id), gone.encode_to_vec()).await;
+    assert_eq!(error().await.reason().as_str(), "TopologyUnreachable");
     Ok(())
 }

@@ -142,7 +142,7 @@ impl Actor<'_> {
             Action::End { pod, uid, cause } => has_ended = self.end(pod, uid, cause).await?,
             Action::HandOver { from, to, cause } => self.hand_over(from, to, cause).await?,
             Action::Elect { vacancy, to } => {
-                failover::elect(shard, cx, &state.roles, Some(vacancy), to).await?
+                failover::elect(shard, cx, &state.roles, Some(vacancy), to).await?;
             }
             Action::Reelect(pod) => failover::elect(shard, cx, &state.roles, None, pod).await?,
             Action::Follow(pod) => self.point_standby(pod).await?,

@@ -120,3 +120,30 @@ async fn announce(shard: &MultiShard, cx: &Context, vacancy: Option<&Vacancy>, t
         cx.events.once(&about, EventReason::FailoverTriggered, note).await;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_change_of_the_primary_is_reported_once() {
+        let mut known = Primary::default();
+        for (recorded, primary, term, expected) in [
+            (None, "a", 1, None),
+            (None, "a", 1, None),
+            (Some("a"), "b", 2, Some("a")),
+            // The cached status is out of date.
+            (Some("a"), "b", 2, None),
+            (Some("b"), "a", 1, None),
+            (Some("b"), "b", 3, None),
+            (Some("b"), "a", 4, Some("b")),
+        ] {
+            let former = known.replace(recorded, primary, Some(term));
+            assert_eq!(former.as_deref(), expected, "{primary} in term {term}");
+        }
+        // The operator was restarted.
+        for (primary, expected) in [("b", Some("a")), ("a", None)] {
+            assert_eq!(Primary::default().replace(Some("a"), primary, Some(7)).as_deref(), expected);
+        }
+    }
+}

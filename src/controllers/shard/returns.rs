@@ -84,27 +84,56 @@ pub async fn announce(shard: &MultiShard, cx: &Context, roles: &Roles) {
 
 #[cfg(test)]
 mod tests {
+    use multigres_crds::v1alpha1::Truth;
     use multigres_planner::roles::{PoolerState, Role};
 
     use super::*;
 
     #[test]
-    fn only_a_lost_pooler_with_another_address_is_announced() {
+    fn gateways_drop_a_lost_standby_and_connect_again_to_a_returned_pooler() {
         let answers = || PoolerState { role: Some(Role::Standby), ..PoolerState::default() };
         let lost = || PoolerState { is_lost: true, ..PoolerState::default() };
         let ended = PoolerState::default;
-        for (history, expected) in [
-            (vec![(lost(), Some(1)), (lost(), None), (lost(), Some(2)), (answers(), Some(2))], true),
-            (vec![(lost(), Some(1)), (lost(), Some(2))], false),
-            (vec![(lost(), Some(1)), (answers(), Some(1)), (answers(), Some(2))], false),
-            (vec![(answers(), Some(1)), (lost(), None), (ended(), Some(2)), (answers(), Some(2))], false),
+        // The passes in which the gateways are told, if no other primary serves, and if one does.
+        for (history, unreplaced, replaced) in [
+            (
+                vec![(lost(), Some(1)), (lost(), None), (lost(), Some(2)), (answers(), Some(2))],
+                vec![3_usize],
+                vec![0, 3],
+            ),
+            (vec![(lost(), Some(1)), (lost(), Some(2))], vec![], vec![0]),
+            (vec![(lost(), Some(1)), (answers(), Some(1)), (answers(), Some(2))], vec![], vec![0, 1]),
+            (
+                vec![(answers(), Some(1)), (lost(), None), (ended(), Some(2)), (answers(), Some(2))],
+                vec![],
+                vec![],
+            ),
         ] {
-            let (mut memory, mut returned) = (Lost::default(), Vec::new());
-            for (member, host) in &history {
-                let roles = Roles { members: [("a".to_owned(), member.clone())].into(), ..Roles::default() };
-                returned.extend(memory.returned(&roles, |_| host.map(|host| IpAddr::from([10, 0, 0, host]))));
+            for (primary, expected) in [(None, &unreplaced), (Some("a"), &unreplaced), (Some("b"), &replaced)]
+            {
+                assert_eq!(told(&history, primary), *expected, "{primary:?}: {history:?}");
             }
-            assert_eq!(returned.len(), usize::from(expected), "{history:?}");
         }
+    }
+
+    /// The passes in which the pod `a` is due. Each has the state of its pooler, and the end of its address.
+    fn told(history: &[(PoolerState, Option<u8>)], primary: Option<&str>) -> Vec<usize> {
+        let (mut memory, mut passes) = (Lost::default(), Vec::new());
+        for (pass, (member, host)) in history.iter().enumerate() {
+            let roles = Roles {
+                primary: primary.map(str::to_owned),
+                serving_writes: Truth::True,
+                members: [("a".to_owned(), member.clone())].into(),
+                ..Roles::default()
+            };
+            let address = host.map(|host| IpAddr::from([10, 0, 0, host]));
+            let due = memory.due(&roles, |_| address);
+            assert_eq!(memory.due(&roles, |_| address), due, "a failed call is repeated");
+            for pod in due {
+                memory.note(&pod, member.is_lost);
+                passes.push(pass);
+            }
+        }
+        passes
     }
 }

@@ -9,6 +9,8 @@ use super::super::proto::multigres::{
 };
 use super::*;
 
+mod vacancies;
+
 /// The cohort of all rules in these tests.
 const COHORT: [&str; 3] = ["a", "b", "c"];
 
@@ -484,6 +486,15 @@ fn a_standby_that_streams_from_another_standby_acknowledges_nothing() {
             (member.is_astray, member.streaming, roles.serving_writes),
             (is_astray, !is_astray, serves)
         );
+    }
+}
+
+#[test]
+fn a_standby_that_waits_for_another_instance_is_astray() {
+    let host = |name| record(name, PoolerType::Replica).hostname.clone();
+    for (source, expected) in [(host("a"), false), (host("c"), true), (String::new(), false)] {
+        let seen = roles(&but(recruited(says("b", "a", 3, 1), 3, &source)), [], AtLeast2);
+        assert_eq!(seen.members["pod-b"].is_astray, expected, "{source}");
     }
 }
 

@@ -220,6 +220,8 @@ async fn forged_records_reach_nothing_of_another_cluster() -> anyhow::Result<()>
         let roles = Client.roles(&access, &shard).await;
         assert!(!roles.has_poolers(), "{hostname}: {roles:?}");
         assert!(Client.archiver(&access, &id).await.is_err());
+        let error = Client.query(&access, &id, String::new()).await.unwrap_err();
+        assert_eq!(error.to_string(), format!("pooler {} is not registered", id.name));
         assert_eq!(Client.registered_databases(&access).await?, BTreeSet::new());
         Client.forget_databases(&access, &[shard.database.clone()].into()).await?;
         assert_eq!(victim.value(&key).await, forged(hostname));
@@ -227,13 +229,7 @@ async fn forged_records_reach_nothing_of_another_cluster() -> anyhow::Result<()>
     // A Service without a pod may be an alias.
     victim.put(&key, forged("c-9.other.svc.localhost")).await;
     assert_eq!(Client.roles(&access, &shard).await.unseen, ["pooler c-9"]);
-
-    // The cell has no orchestrator with this address.
-    Client.ensure_cell(&access, &MultiCellSpec { cell: "zone2".to_owned(), ..cell(&victim.address) }).await?;
-    let orch = MultiOrch { hostname: "127.0.0.1".to_owned(), port_map: port_map.clone(), id: None };
-    victim.put(&format!("{ROOT}/zone1/orchs/multiorch-zone1-0/Orch"), orch.encode_to_vec()).await;
-    let error = Client.trigger_recovery(&access, "zone2").await.unwrap_err();
-    assert_eq!(error.to_string(), "an orchestrator of cell zone2 is not registered");
+    assert!(Client.query(&access, &id, String::new()).await.unwrap_err().is_unsent());
     assert!(listener.accept().is_err(), "the operator has connected");
 
     // Its own pod is called, at the address that the API server has.

@@ -12,6 +12,7 @@ mod broken;
 mod certificates;
 mod ending;
 mod foreign;
+mod instances;
 mod logins;
 mod new_objects;
 mod pod_monitors;

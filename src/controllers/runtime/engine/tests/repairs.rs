@@ -2,51 +2,35 @@
 
 use async_trait::async_trait;
 use multigres_crds::labels::{self, Labels};
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, Truth};
 use multigres_crds::{names, resolve};
-use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::super::*;
 use super::server::{PROTECTED, Server};
 use super::{cluster, dependencies, eventually, run_engine};
-use crate::topology::{Access, Error, HiddenFault, PoolerState, Role, Roles};
+use crate::topology::{Access, HiddenFault, PoolerState, Role, Roles};
 
-/// The roles of the shard, and the number of calls to its orchestrators.
-#[derive(Clone)]
-struct Scripted(Arc<Mutex<(Roles, usize)>>);
-
-impl Scripted {
-    fn new(roles: Roles) -> Self {
-        Self(Arc::new(Mutex::new((roles, 0))))
-    }
-
-    /// Number of calls in the half minute after the roles have changed to these.
-    async fn calls_after(&self, roles: &Roles) -> usize {
-        *self.0.lock() = (roles.clone(), 0);
-        tokio::time::sleep(Duration::from_secs(30)).await;
-        self.0.lock().1
-    }
-}
+/// A shard whose roles never change.
+struct Fixed(Roles);
 
 #[async_trait]
-impl Topology for Scripted {
+impl Topology for Fixed {
     async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
-        self.0.lock().0.clone()
-    }
-
-    async fn trigger_recovery(&self, _: &Access, _: &str) -> Result<Option<Vec<String>>, Error> {
-        self.0.lock().1 += 1;
-        Ok(Some(Vec::new()))
+        self.0.clone()
     }
 }
 
 /// Creates the pods and a volume of a shard. Returns their roles.
-fn create_instances(server: &Server, shard: &MultiShard, status: &Value) -> Roles {
+pub fn create_instances(server: &Server, shard: &MultiShard, status: &Value) -> Roles {
     let (names, pool) = (shard.spec.names(), &shard.spec.pools[0].name);
     let mut own = json!({labels::POOL: pool});
     for (key, value) in &Labels::of_shard(&names).selector() {
         own[key.as_str()] = value.as_str().into();
+    }
+    if shard.spec.pods.has(Feature::PoolerRole) {
+        own[labels::POOLER_ROLE] = "true".into();
     }
     let owner = json!({"kind": "StatefulSet", "name": names.pool(pool), "uid": "set", "controller": true});
     let mut roles = Roles { serving_writes: Truth::False, initialized: Truth::True, ..Roles::default() };
@@ -84,7 +68,7 @@ async fn a_repair_waits_for_a_missing_password() {
     server.create("multishards", json!(shard));
     let status =
         || server.get("multishards", "shop", &shard.spec.names().name()).unwrap()["status"].to_string();
-    run_engine(Engine::new(&Scope::All, dependencies(server.client(), Scripted::new(roles))), async {
+    run_engine(Engine::new(&Scope::All, dependencies(server.client(), Fixed(roles))), async {
         tokio::time::sleep(Duration::from_mins(5)).await;
         assert!(status().contains("PasswordMissing"), "{}", status());
         assert_eq!(server.count("pods", "shop"), 3);
@@ -120,55 +104,9 @@ async fn no_budget_keeps_a_deadlocked_pod_of_a_shard_without_a_primary() {
     server
         .create("secrets", json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}));
     server.create("multishards", json!(shard));
-    run_engine(Engine::new(&Scope::All, dependencies(server.client(), Scripted::new(roles))), async {
+    run_engine(Engine::new(&Scope::All, dependencies(server.client(), Fixed(roles))), async {
         tokio::time::sleep(Duration::from_mins(2)).await;
         assert_eq!((server.get("pods", "shop", &deadlocked), server.count("pods", "shop")), (None, 2));
-    })
-    .await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn orchestrators_are_called_for_a_while_if_the_primary_accepts_no_connection() {
-    let server = Server::default();
-    let shard: MultiShard =
-        resolve::shards(&serde_json::from_value(cluster("shop")).unwrap()).next().unwrap();
-    let running = ["pgctld", "multipooler"].map(|name| json!({"name": name, "state": {"running": {}}}));
-    let mut healthy = create_instances(&server, &shard, &json!({"containerStatuses": running}));
-    let primary = healthy.primary.clone().unwrap();
-    healthy.members.get_mut(&primary).unwrap().hidden_fault = None;
-    let silent = |is_lost: bool| Roles {
-        primary: None,
-        lost_primary: is_lost.then(|| (primary.clone(), 1)),
-        unseen: vec![Roles::unseen_pooler(&primary)],
-        ..healthy.clone()
-    };
-    server.create("multishards", json!(shard));
-    let topology = Scripted::new(healthy.clone());
-    let (fence, gate) = Fence::for_tests();
-    tokio::spawn(async move {
-        loop {
-            gate.open();
-            tokio::time::sleep(Duration::from_secs(1)).await;
-        }
-    });
-    let dependencies = Dependencies { fence, ..dependencies(server.client(), topology.clone()) };
-    run_engine(Engine::new(&Scope::All, dependencies), async {
-        assert_eq!(topology.calls_after(&healthy).await, 0);
-        assert_eq!(topology.calls_after(&silent(false)).await, 0, "it is only busy");
-        assert!(topology.calls_after(&silent(true)).await > 10);
-        assert!(topology.calls_after(&healthy).await <= 1, "it has returned");
-        assert!(topology.calls_after(&silent(true)).await > 10);
-        tokio::time::sleep(Duration::from_mins(1)).await;
-        assert_eq!(topology.calls_after(&silent(true)).await, 0, "the orchestrators know it by now");
-
-        topology.calls_after(&healthy).await;
-        let replayed = |position: &str| {
-            let mut roles = silent(true);
-            roles.members.values_mut().for_each(|member| member.replayed = position.to_owned());
-            roles
-        };
-        assert!(topology.calls_after(&replayed("0/10")).await > 10);
-        assert!(topology.calls_after(&replayed("0/20")).await <= 1, "the primary still writes");
     })
     .await;
 }

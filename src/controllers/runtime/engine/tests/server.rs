@@ -37,6 +37,8 @@ struct State {
     events: HashMap<String, WatchEvents>,
     /// Number of requests for each single object.
     reads: BTreeMap<Key, usize>,
+    /// The notes of the published Events, by reason.
+    notes: BTreeMap<String, Vec<String>>,
 }
 
 /// Events for the watches of a resource. Each watch continues where the previous one ended.
@@ -122,6 +124,11 @@ impl Server {
         self.state().reads.get(&key).copied().unwrap_or_default()
     }
 
+    /// The notes of the published Events with a reason.
+    pub fn notes(&self, reason: &str) -> Vec<String> {
+        self.state().notes.get(reason).cloned().unwrap_or_default()
+    }
+
     /// Number of objects in a namespace.
     pub fn count(&self, resource: &str, namespace: &str) -> usize {
         let state = self.state();
@@ -166,6 +173,8 @@ impl Server {
             return self.identity();
         }
         if target.resource == "events" {
+            let text = |field: &str| body[field].as_str().unwrap_or_default().to_owned();
+            self.state().notes.entry(text("reason")).or_default().push(text("note"));
             return json_of(StatusCode::CREATED, &body);
         }
         let Some(name) = &target.name else {

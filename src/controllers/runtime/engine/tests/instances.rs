@@ -1,0 +1,230 @@
+//! Tests of an engine with three simulated instances: their elections, their rewinds and their password.
+
+use std::net::SocketAddr;
+
+use async_trait::async_trait;
+use multigres_crds::resolve;
+use multigres_crds::revision::{REVISION_6, REVISION_7};
+use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, Truth};
+use multigres_planner::logins::is_verifier_of;
+use multigres_planner::roles::{Failure, Vacancy};
+use parking_lot::Mutex;
+use postgres_protocol::password::scram_sha_256;
+use serde_json::json;
+use tokio::sync::Notify;
+use tokio::time::sleep;
+
+use super::super::*;
+use super::repairs::create_instances;
+use super::server::Server;
+use super::{cluster, dependencies, run_engine};
+use crate::topology::{Access, DirectClients, ElectionOrder, Error, Id, Role, Roles};
+
+/// Time for several passes.
+const SETTLING: Duration = Duration::from_secs(40);
+
+#[derive(Clone)]
+struct Instances {
+    state: Arc<Mutex<State>>,
+    /// Ends the probe of the primary.
+    unreachable: Arc<Notify>,
+}
+
+#[derive(Default)]
+struct State {
+    roles: Roles,
+    passes: usize,
+    elections: usize,
+    /// Number of elections that fail before one succeeds.
+    failures: usize,
+    /// The notice of a rewind on the volume of the last instance.
+    notice: &'static str,
+    /// The verifier of the superuser's password.
+    verifier: String,
+}
+
+impl State {
+    fn promote(&mut self, primary: &str, term: i64) {
+        let roles = &mut self.roles;
+        for (pod, member) in &mut roles.members {
+            member.role = Some(if pod == primary { Role::Primary } else { Role::Standby });
+        }
+        (roles.primary, roles.term) = (Some(primary.to_owned()), Some(term));
+        (roles.serving_writes, roles.vacancy) = (Truth::True, None);
+    }
+
+    /// Lets the first instance fail as the primary.
+    fn vacate(&mut self, is_confirmed: bool) {
+        let roles = &mut self.roles;
+        let mut voters: Vec<String> = roles.members.keys().cloned().collect();
+        let (primary, failure) = (voters.remove(0), Failure::Unreachable);
+        roles.members.get_mut(&primary).unwrap().role = None;
+        (roles.primary, roles.term, roles.serving_writes) = (None, None, Truth::Unknown);
+        roles.vacancy = Some(Vacancy { primary, term: 1, failure, is_confirmed, voters, rival: None });
+    }
+}
+
+#[async_trait]
+impl Topology for Instances {
+    async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
+        let mut state = self.state.lock();
+        state.passes += 1;
+        state.roles.clone()
+    }
+
+    async fn elect(
+        &self,
+        _: &Access,
+        _: &MultiShardSpec,
+        order: &ElectionOrder,
+        _: &dyn DirectClients,
+    ) -> Result<Option<String>, String> {
+        // Passes run in the meantime, and must not begin another election.
+        sleep(Duration::from_secs(5)).await;
+        let mut state = self.state.lock();
+        state.elections += 1;
+        if state.elections <= state.failures {
+            return Err("too few have voted".to_owned());
+        }
+        state.promote(&order.to, 2);
+        Ok(Some(order.to.clone()))
+    }
+
+    async fn until_unreachable(&self, _: SocketAddr) {
+        self.unreachable.notified().await;
+    }
+
+    async fn query(&self, _: &Access, pooler: &Id, statements: String) -> Result<Option<String>, Error> {
+        let (mut state, is_last) = (self.state.lock(), pooler.name.ends_with("-2"));
+        if is_last && statements.ends_with("to '/data/rewound/notice'") {
+            state.notice = "";
+        }
+        let discarded = if is_last { state.notice } else { "" };
+        Ok(Some(json!({"discarded": discarded, "has_role": true, "uses_role": true}).to_string()))
+    }
+
+    async fn execute(
+        &self,
+        _: &Access,
+        _: &MultiShardSpec,
+        statements: String,
+    ) -> Result<Option<String>, Error> {
+        let mut state = self.state.lock();
+        if let Some((_, rest)) = statements.split_once("alter role \"postgres\" password '") {
+            rest.split('\'').next().unwrap().clone_into(&mut state.verifier);
+        }
+        let is_read = statements.starts_with("select rolpassword");
+        Ok(Some(if is_read { state.verifier.clone() } else { "[]".to_owned() }))
+    }
+}
+
+/// Creates a healthy shard with the password `old`.
+fn create_shard(revision: i32) -> (Server, Instances, MultiShardSpec) {
+    let server = Server::default();
+    let mut shard: MultiShard =
+        resolve::shards(&serde_json::from_value(cluster("shop")).unwrap()).next().unwrap();
+    shard.spec.pools.truncate(1);
+    shard.spec.pools[0].replicas = 3;
+    shard.spec.pods.workload_revision = Some(revision);
+    let running = ["pgctld", "multipooler"].map(|name| json!({"name": name, "state": {"running": {}}}));
+    let ready = json!({"type": "Ready", "status": "True"});
+    let status = json!({"containerStatuses": running, "conditions": [ready], "podIP": "127.0.0.1"});
+    let mut roles = create_instances(&server, &shard, &status);
+    (roles.serving_writes, roles.term) = (Truth::True, Some(1));
+    for (pod, member) in &mut roles.members {
+        (member.id.name, member.hidden_fault) = (pod.clone(), None);
+    }
+    let secret = &shard.spec.password.secret_key_ref;
+    let (metadata, data) = (json!({"name": secret.name, "namespace": "shop"}), json!({&secret.key: "b2xk"}));
+    server
+        .create("secrets", json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}));
+    server.create("multishards", json!(shard));
+    let state = Arc::new(Mutex::new(State { roles, verifier: scram_sha_256(b"old"), ..State::default() }));
+    (server, Instances { state, unreachable: Arc::default() }, shard.spec)
+}
+
+/// Runs an engine that leads, and takes some steps once it has settled.
+async fn run(server: &Server, instances: &Instances, steps: impl Future<Output = ()>) {
+    let (fence, gate) = Fence::for_tests();
+    tokio::spawn(async move {
+        loop {
+            gate.open();
+            sleep(Duration::from_secs(1)).await;
+        }
+    });
+    let dependencies = Dependencies { fence, ..dependencies(server.client(), instances.clone()) };
+    run_engine(Engine::new(&Scope::All, dependencies), async {
+        sleep(SETTLING).await;
+        steps.await;
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_confirmed_vacancy_leads_to_an_election_and_is_announced_once() {
+    for (is_confirmed, failures, elections, events) in
+        [(false, 0, 0, [0, 0, 0]), (true, 0, 1, [1, 0, 1]), (true, 2, 3, [1, 2, 1])]
+    {
+        let (server, instances, _) = create_shard(REVISION_7);
+        instances.state.lock().failures = failures;
+        let steps = async {
+            instances.state.lock().vacate(is_confirmed);
+            sleep(2 * SETTLING).await;
+        };
+        run(&server, &instances, steps).await;
+        assert_eq!(instances.state.lock().elections, elections);
+        let reasons = ["FailoverTriggered", "ElectionFailed", "PrimaryChanged"];
+        assert_eq!(reasons.map(|reason| server.notes(reason).len()), events);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unreachable_primary_triggers_a_pass() {
+    let (server, instances, _) = create_shard(REVISION_7);
+    let steps = async {
+        // No poll is this frequent.
+        for _ in 0..5 {
+            let before = instances.state.lock().passes;
+            instances.unreachable.notify_one();
+            sleep(Duration::from_millis(500)).await;
+            assert!(instances.state.lock().passes > before);
+        }
+    };
+    run(&server, &instances, steps).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn discarded_wal_is_reported_once() {
+    let (server, instances, _) = create_shard(REVISION_7);
+    let steps = async {
+        instances.state.lock().notice = "after 0/10\n";
+        // The volumes are read again in each term.
+        for term in [2, 3] {
+            instances.state.lock().roles.term = Some(term);
+            sleep(SETTLING).await;
+        }
+    };
+    run(&server, &instances, steps).await;
+    let pod = instances.state.lock().roles.members.keys().next_back().unwrap().clone();
+    assert_eq!(server.notes("WalDiscarded"), [format!("A rewind of pod {pod} discarded its WAL after 0/10")]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_password_changes_the_pods_only_before_revision_7() {
+    for (revision, changes_pods) in [(REVISION_6, true), (REVISION_7, false)] {
+        let (server, instances, shard) = create_shard(revision);
+        let (reference, set) = (&shard.password.secret_key_ref, shard.names().pool(&shard.pools[0].name));
+        let template = || server.get("statefulsets", "shop", &set).unwrap()["spec"]["template"].clone();
+        let steps = async {
+            let before = template();
+            let mut secret = server.get("secrets", "shop", &reference.name).unwrap();
+            secret["data"][&reference.key] = "bmV3".into();
+            server.create("secrets", secret);
+            sleep(SETTLING).await;
+            assert!(is_verifier_of(&instances.state.lock().verifier, "new"), "revision {revision}");
+            assert_eq!(template() != before, changes_pods, "revision {revision}");
+            assert!(changes_pods || server.count("pods", "shop") == 3);
+        };
+        run(&server, &instances, steps).await;
+    }
+}

@@ -1,0 +1,74 @@
+//! Tests of the need for an election in a shard whose primary is `a`, in term 3.
+
+use multigres_planner::roles::Failure::{Deserted, Down, Resigned, Unreachable};
+use multigres_planner::roles::Vacancy;
+
+use super::*;
+
+fn consensus(observed: &mut ObservedPooler) -> &mut ConsensusStatus {
+    observed.answer.as_mut().unwrap().consensus_status.as_mut().unwrap()
+}
+
+/// A healthy member of the cohort.
+fn member(name: &str) -> ObservedPooler {
+    let mut observed = says(name, "a", 3, 1);
+    let status = consensus(&mut observed);
+    status.current_position.as_mut().unwrap().lsn.push_str("0/10");
+    status.term_revocation = Some(TermRevocation { revoked_below_term: 3, ..TermRevocation::default() });
+    observed
+}
+
+/// A standby whose stream has ended.
+fn waiting(name: &str) -> ObservedPooler {
+    recruited(member(name), 3, "pod-a")
+}
+
+fn lost(name: &str) -> ObservedPooler {
+    silent(name, PoolerType::Primary).unreachable(true)
+}
+
+#[test]
+fn a_vacancy_needs_a_failed_primary_and_enough_voters() {
+    let quiet = |name| member(name).quiet(true);
+    let voted = |name| recruited(member(name), 4, "");
+    let copy = |name| recruited(member(name), 0, "");
+    let down = |name| with_status(member(name), |status| status.postgres_ready = false);
+    let runs_as =
+        |observed, role: PostgresStatus| with_status(observed, |status| status.postgres_status = role.into());
+    let demoted = runs_as(voted("a"), PostgresStatus::Standby);
+    let busy = silent("a", PoolerType::Primary);
+    for (case, poolers, expected) in [
+        ("healthy", [member("a"), member("b"), member("c")], None),
+        ("the standbys reconnect", [member("a"), waiting("b"), waiting("c")], None),
+        ("nobody hears it", [lost("a"), quiet("b"), waiting("c")], Some((Unreachable, true))),
+        ("one still hears it", [lost("a"), quiet("b"), member("c")], Some((Unreachable, false))),
+        ("it is busy", [busy, member("b"), member("c")], Some((Down, false))),
+        ("it has crashed", [down("a"), waiting("b"), waiting("c")], Some((Down, true))),
+        ("it is a standby", [demoted, member("b"), lost("c")], Some((Resigned, true))),
+        ("both have left it", [member("a"), voted("b"), voted("c")], Some((Deserted, true))),
+        ("one has left it", [member("a"), voted("b"), member("c")], Some((Deserted, false))),
+        ("a voter is lost", [lost("a"), waiting("b"), lost("c")], None),
+        ("a voter is down", [lost("a"), waiting("b"), down("c")], None),
+        ("one is outside the cohort", [lost("a"), waiting("b"), waiting("d")], None),
+        ("another version", [lost("a"), waiting("b"), waiting("c").of_other_version(true)], None),
+        ("only fresh copies", [lost("a"), copy("b"), copy("c")], None),
+        ("being promoted", [lost("a"), voted("b"), runs_as(voted("c"), PostgresStatus::Promoting)], None),
+        ("half promoted", [lost("a"), voted("b"), runs_as(voted("c"), PostgresStatus::Primary)], None),
+    ] {
+        let found = roles(&poolers, [], AtLeast2).vacancy;
+        assert_eq!(found.map(|found| (found.failure, found.is_confirmed)), expected, "{case}");
+    }
+    let in_one_cell = [lost("a"), waiting("b"), waiting("c")];
+    assert_eq!(roles(&in_one_cell, [], MultiCellAtLeast2).vacancy, None);
+}
+
+#[test]
+fn only_a_later_term_of_an_orchestrator_is_a_rival() {
+    for (elector, promised, rival) in [("orch", 3, None), ("orch", 4, Some(4)), (OPERATOR, 4, None)] {
+        let mut standby = recruited(member("b"), promised, "");
+        consensus(&mut standby).term_revocation.as_mut().unwrap().accepted_coordinator_id = Some(id(elector));
+        let (primary, voters) = ("pod-a".to_owned(), vec!["pod-b".to_owned(), "pod-c".to_owned()]);
+        let expected = Vacancy { primary, term: 3, failure: Unreachable, is_confirmed: true, voters, rival };
+        assert_eq!(roles(&[lost("a"), standby, waiting("c")], [], AtLeast2).vacancy, Some(expected));
+    }
+}
