@@ -36,14 +36,14 @@ pub fn time_of_day() -> Timestamp {
 
 #[cfg(test)]
 mod tests {
-    /// The scheduling of reconciliations and of calls uses timers.
-    const TIMERS: [&str; 2] = ["src/controllers/runtime/", "src/controllers/shard/failover/calls.rs"];
+    /// The scheduling of reconciliations uses timers.
+    const TIMERS: &str = "src/controllers/runtime/";
 
     #[test]
     fn controllers_and_planners_read_no_other_clock() {
         crate::sources::each(|name, text| {
             let is_bound = name.starts_with("planner/") || name.starts_with("src/controllers");
-            if is_bound && !TIMERS.iter().any(|timer| name.starts_with(timer)) {
+            if is_bound && !name.starts_with(TIMERS) {
                 let code = text.split("#[cfg(test)]\nmod tests").next().unwrap();
                 for clock in ["Instant", "SystemTime::now", "Timestamp::now"] {
                     assert!(!code.contains(clock), "{name} uses {clock}");
