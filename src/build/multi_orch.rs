@@ -68,11 +68,12 @@ fn replicas(spec: &MultiOrchSpec, cell: &str) -> i32 {
     }
 }
 
-/// The time for which an orchestrator leaves an election to the operator, and to those before it: 15 s for each cell up to
-/// its own, and 20 s for each earlier pod of its cell. The parts of a duration add up.
+/// The time for which an orchestrator leaves an election to the operator and to others: 15 s, and 10 s for each one before it
+/// in the order of the names. The parts of a duration add up.
 fn turn(spec: &MultiOrchSpec, cell: &str) -> String {
-    let cells = spec.cells.iter().filter(|other| other.name.as_str() <= cell).count();
-    format!("{}s$(POD_INDEX)0s$(POD_INDEX)0s", 15 * cells)
+    let before: i64 =
+        spec.cells.iter().filter(|other| other.name.as_str() < cell).map(|_| i64::from(spec.replicas)).sum();
+    format!("{}s$(POD_INDEX)0s", 15 + 10 * before)
 }
 
 fn pod<'a>(orch: &'a MultiOrch, cell: &'a OrchCell, labels: &'a Labels) -> Pod<'a> {

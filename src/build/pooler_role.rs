@@ -35,7 +35,9 @@ pub fn in_pgctld(mut container: Container, configuration: &str) -> Container {
 }
 
 /// Makes a pooler choose its role when it starts.
-pub fn in_pooler(container: Container) -> Container {
+pub fn in_pooler(mut container: Container) -> Container {
+    // Each role keeps this many connections from the others, even if it is idle.
+    container.args.get_or_insert_default().push("--connpool-min-capacity-per-user=4".to_owned());
     let shell = ["sh", "-c", include_str!("pooler_role/choose.sh"), POOLER].map(str::to_owned);
     let command = shell.into_iter().chain(container.command.into_iter().flatten());
     Container { command: Some(command.collect()), ..container }

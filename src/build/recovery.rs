@@ -300,6 +300,8 @@ mod tests {
             assert_eq!(output.status.code(), Some(code), "{file} {files:?}");
             assert_eq!(String::from_utf8(output.stdout).unwrap(), seconds, "{file} {files:?}");
         }
+        let files = [("standby.signal", ""), ("postmaster.pid", "ready"), ("../archive-timeout", "")];
+        assert_eq!(restore_among(SEGMENT_4, &files, "", "0/0").1, None, "right after a timeout");
     }
 
     #[test]

@@ -25,6 +25,8 @@ PROMISE=../consensus_term.json
 
 # This file has the seconds that the repository gets for a segment, if it has been too slow for the usual ones.
 PATIENCE=../archive-patience
+# This file has the time of the last timeout. After one, the repository is left alone for a round of PostgreSQL's attempts.
+TIMEOUT=../archive-timeout
 
 # Bytes of a segment.
 SIZE=16777216
@@ -118,11 +120,16 @@ leave_out() {
     exit 1
 }
 
+# True if the file $1 was written in the last $2 seconds.
+is_newer() {
+    [ -e "$1" ] && age=$(($(date +%s) - $(stat -c %Y "$1"))) && [ "${age#-}" -lt "$2" ]
+}
+
 # Prints the seconds that the repository gets for the file $1, or 0 for no limit.
 time_limit() {
     if [ ! -f standby.signal ] || ! is_open; then
         echo 0
-    elif [ "${1%.history}" = "$1" ] && [ -s "$PATIENCE" ] && [ $(($(date +%s) - $(stat -c %Y "$PATIENCE"))) -lt 30 ]; then
+    elif [ "${1%.history}" = "$1" ] && [ -s "$PATIENCE" ] && is_newer "$PATIENCE" 30; then
         cat "$PATIENCE"
     else
         echo 3
@@ -131,6 +138,7 @@ time_limit() {
 
 fetch() {
     seconds=$(time_limit "$1") code=0
+    [ "$seconds" = 0 ] || ! is_newer "$TIMEOUT" 7 || leave_out "$1" "the repository has just been too slow"
     timeout --foreground -s KILL "$seconds" \
         pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-get "$1" "$2" || code=$?
     case $seconds/$code/$1 in
@@ -138,6 +146,7 @@ fetch() {
     */137/* | */124/*)
         # A repository that is only slow gets more time, until the instance has caught up.
         [ "${1%.history}" != "$1" ] || echo $((seconds < 96 ? seconds * 2 : seconds)) >"$PATIENCE" || :
+        touch "$TIMEOUT" || :
         leave_out "$1" "the repository has not delivered it in $seconds s"
         ;;
     */0/????????????????????????) [ "$seconds" = 3 ] || touch "$PATIENCE" || : ;;

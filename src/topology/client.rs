@@ -37,9 +37,10 @@ const REJOINING: Duration = Duration::from_secs(3);
 /// Interval and time limit of the probes of a primary.
 const PROBE: Duration = Duration::from_secs(1);
 
-/// True if a standby's stream is silent. The pooler of a primary writes a heartbeat each second.
+/// True if an instance hears neither a primary nor a synchronous standby. The pooler of a primary writes a heartbeat each second.
 const IS_QUIET: &str = "select not exists (select from pg_catalog.pg_stat_wal_receiver \
-                        where status = 'streaming' and pg_catalog.now() - last_msg_receipt_time < '3 s')";
+                        where status = 'streaming' and pg_catalog.now() - last_msg_receipt_time < '3 s') \
+                        and not exists (select from pg_catalog.pg_stat_replication where sync_priority > 0)";
 /// True if a standby was started with a wrong password. See `pooler_role/pgpass.sh`.
 const HAS_WRONG_PASSWORD: &str =
     "select pg_catalog.pg_read_file('/data/pgbackrest/pgbackrest.pgpass.wrong', 0, 0, true) is not null";
@@ -74,19 +75,21 @@ async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> (Vec<Observ
             }
         }
     }
-    let poolers = join_all(registered.into_iter().map(ask)).await;
+    let has_own_role = shard.pods.has(Feature::PoolerRole);
+    let poolers =
+        join_all(registered.into_iter().map(|pooler| ask(pooler.with_own_role(has_own_role)))).await;
     let is_vacant = vacancy(&poolers, shard.durability_policy).is_some();
-    (join_all(poolers.into_iter().map(|observed| ask_standby(observed, shard, is_vacant))).await, unseen)
+    (join_all(poolers.into_iter().map(|observed| ask_further(observed, is_vacant))).await, unseen)
 }
 
-/// Asks a standby what its status does not tell: if it still hears a primary that seems to have failed, or why it does not
-/// stream.
-async fn ask_standby(observed: ObservedPooler, shard: &MultiShardSpec, is_vacant: bool) -> ObservedPooler {
-    if is_vacant && observed.streams() {
+/// Asks an instance what its status does not tell: if it still hears others although the primary seems to have failed, or
+/// why it does not stream.
+async fn ask_further(observed: ObservedPooler, is_vacant: bool) -> ObservedPooler {
+    if is_vacant && (observed.streams() || observed.is_promoted()) {
         let is_quiet = sql::confirms(observed.record(), IS_QUIET).await;
         return observed.quiet(is_quiet);
     }
-    let is_locked_out = shard.pods.has(Feature::PoolerRole)
+    let is_locked_out = observed.record().has_own_role
         && observed.fails_to_stream()
         && sql::confirms(observed.record(), HAS_WRONG_PASSWORD).await;
     if is_locked_out { observed.with_login_failure(Some(LoginFailure::WrongPassword)) } else { observed }
@@ -149,7 +152,7 @@ async fn hand_over(
         first.await_replay().await
     };
     tokio::select! {
-        prepared = preparation => prepared?,
+        prepared = poolers::unless_lost(primary.pooler, preparation) => prepared?,
         () = hurry => tracing::warn!("the handover begins unprepared, because the pod of the primary terminates"),
     }
     // An orchestrator that has not reached a new pod yet removes it from the cohort, and the others add it again.

@@ -8,7 +8,7 @@ use futures::future::join_all;
 use k8s_openapi::jiff;
 use multigres_crds::v1alpha1::DurabilityPolicy;
 use multigres_planner::roles::Vacancy;
-use multigres_planner::succession::{Voter, confirm, successor};
+use multigres_planner::succession::{Position, Voter, confirm, lsn, successor};
 use tokio::time::timeout;
 
 use super::cohort::CohortLeader;
@@ -86,9 +86,10 @@ async fn vote(term: &Term, id: &Id, observed: Option<&ObservedPooler>) -> Voter 
         return Voter { pod: String::new(), cell: id.cell.clone(), recruited: None };
     };
     let pooler = observed.record();
-    // After the clean shutdown of a demotion, the pooler's own answer is right.
+    // After the clean shutdown of a demotion, nothing is left to replay.
     let position = if observed.is_demoted_by_vote() {
-        term.recruit(pooler, DEMOTION).await.ok()
+        let replayed = lsn(observed.replayed()).unwrap_or_default();
+        term.recruit(pooler, DEMOTION).await.ok().map(|at| Position { lsn: at.lsn.max(replayed), ..at })
     } else {
         term.vote(pooler).await
     };

@@ -26,6 +26,8 @@ use super::term::{DEMOTION, POLL, Pooler, RECRUITMENT, Term, tell, voter};
 const REPLAY: Duration = Duration::from_secs(45);
 /// Lag of a standby with which a handover may begin.
 const LAG: Duration = Duration::from_secs(2);
+/// Time for the monitor of a demoted pooler to end its last round. A rewind during a round deadlocks the pooler.
+const MONITOR_ROUND: Duration = Duration::from_secs(1);
 /// Usual time until the nodes know that a Service leads to no pod.
 const CLOSING: Duration = Duration::from_millis(300);
 /// Ends the sessions of logical replication. PostgreSQL would not shut down before they have confirmed all changes. If a
@@ -167,6 +169,9 @@ impl<'a> Handover<'a> {
             if is_announced || (chosen.pod != self.order.from && promotion.clone().await.is_ok()) {
                 tracing::info!("handover: rewinding the former primary");
                 drop(demotion.await);
+                if !is_announced {
+                    sleep(MONITOR_ROUND).await;
+                }
                 tell(next, &[self.leader.pooler]).await;
             }
         };
@@ -200,20 +205,22 @@ impl<'a> Handover<'a> {
 
 /// Waits until a standby replays the WAL of its primary within [`LAG`].
 async fn catch_up(standby: &Pooler, primary: &Pooler) {
-    let position = async |pooler, query| lsn(&sql::ask(pooler, query).await.ok()?);
-    loop {
-        let began = Instant::now();
-        let written = position(primary, "select pg_catalog.pg_current_wal_flush_lsn()").await;
-        // A primary that refuses queries also refuses writes.
-        while written.is_some()
-            && position(standby, "select pg_catalog.pg_last_wal_replay_lsn()").await < written
-        {
-            sleep(POLL).await;
-        }
-        if written.is_none() || began.elapsed() < LAG {
+    let mut goal = None;
+    // A primary that refuses queries also refuses writes.
+    while let Some(written) = position(primary, "select pg_catalog.pg_current_wal_flush_lsn()").await {
+        let (wanted, since) = *goal.get_or_insert((written, Instant::now()));
+        if position(standby, "select pg_catalog.pg_last_wal_replay_lsn()").await < Some(wanted) {
+            sleep(LAG / 10).await;
+        } else if since.elapsed() < LAG {
             return;
+        } else {
+            goal = None;
         }
     }
+}
+
+async fn position(pooler: &Pooler, query: &str) -> Option<u64> {
+    lsn(&sql::ask(pooler, query).await.ok()?)
 }
 
 /// Waits until a standby is known to stream no longer.

@@ -59,13 +59,37 @@ pub async fn status(pooler: &Registered<MultiPooler>) -> (Result<StatusResponse,
 /// True if a pooler refuses an unknown method, but does not get as far as refusing an empty request. In between, it
 /// only takes its main lock. So a slow PostgreSQL or a lost node does not look like this.
 pub async fn is_locked_up(pooler: &Registered<MultiPooler>) -> bool {
-    let refusal = async |method| {
-        let SetTermPrimaryResponse {} =
-            pooler.peer()?.call(method, SetTermPrimaryRequest::default(), REFUSAL).await?;
-        Ok::<_, Error>(())
+    refusal(pooler, UNKNOWN, REFUSAL).await.is_err_and(|error| error.is_unimplemented())
+        && refusal(pooler, SET_TERM_PRIMARY, REFUSAL).await.is_err_and(|error| error.may_be_at_work())
+}
+
+/// Waits for long work of a pooler, unless that accepts no connection twice in a row. An open call would notice a lost node
+/// only after more than a minute, in which no election could begin.
+pub async fn unless_lost<T, E: ToString>(
+    pooler: &Registered<MultiPooler>,
+    work: impl Future<Output = Result<T, E>>,
+) -> Result<T, String> {
+    let lost = async {
+        let mut failures = 0;
+        while failures < 2 {
+            tokio::time::sleep(REFUSAL).await;
+            let is_lost = refusal(pooler, UNKNOWN, BOUND).await.is_err_and(|error| error.is_unsent());
+            failures = if is_lost { failures + 1 } else { 0 };
+        }
     };
-    refusal(UNKNOWN).await.is_err_and(|error| error.is_unimplemented())
-        && refusal(SET_TERM_PRIMARY).await.is_err_and(|error| error.may_be_at_work())
+    tokio::select! {
+        result = work => result.map_err(|error| error.to_string()),
+        () = lost => Err(format!("pod {} accepts no connection", pooler.pod())),
+    }
+}
+
+/// Sends an empty request, which a pooler refuses.
+async fn refusal(
+    pooler: &Registered<MultiPooler>,
+    method: &'static str,
+    bound: Duration,
+) -> Result<SetTermPrimaryResponse, Error> {
+    pooler.peer()?.call(method, SetTermPrimaryRequest::default(), bound).await
 }
 
 /// Determines why a pooler cannot log in to its PostgreSQL. None if it can, or if the reason is another one. The

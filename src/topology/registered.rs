@@ -19,13 +19,20 @@ pub struct Registered<R> {
     ip: Option<IpAddr>,
     /// None if it does not use TLS.
     tls: Option<ComponentTls>,
+    /// True if the poolers of its shard are known to get a role of their own. An older pod may still lack it.
+    pub has_own_role: bool,
 }
 
 impl Registered<MultiPooler> {
     /// A pooler, if it belongs to the tenant.
     pub fn pooler(record: MultiPooler, access: &Access) -> Option<Self> {
         let Host::Own(ip) = access.tenant.host(&record.hostname) else { return None };
-        Some(Self { record, ip, tls: access.components.clone() })
+        Some(Self { record, ip, tls: access.components.clone(), has_own_role: false })
+    }
+
+    /// Sets [`Self::has_own_role`].
+    pub fn with_own_role(self, has_own_role: bool) -> Self {
+        Self { has_own_role, ..self }
     }
 
     /// The gRPC server of a pooler.

@@ -43,7 +43,7 @@ pub struct ObservedPooler {
     is_locked_up: bool,
     is_unreachable: bool,
     is_of_other_version: bool,
-    /// True if it streams, but is known to have got no message for some seconds.
+    /// True if it is known to have no stream with recent messages from a primary, and none to a synchronous standby.
     is_quiet: bool,
 }
 
@@ -84,7 +84,7 @@ impl ObservedPooler {
         Self { is_of_other_version, ..self }
     }
 
-    /// Notes if its stream has carried no message for some seconds.
+    /// Notes if it hears neither a primary nor a synchronous standby.
     pub fn quiet(self, is_quiet: bool) -> Self {
         Self { is_quiet, ..self }
     }
@@ -94,11 +94,10 @@ impl ObservedPooler {
         !self.source().is_empty() && !self.streams()
     }
 
-    /// True if its pooler refuses queries once it is recruited, because it is or was a primary.
+    /// True if its pooler may refuse queries once it is recruited, because it is a primary, or has followed nobody since.
     pub fn is_demoted_by_vote(&self) -> bool {
-        self.is_promoted()
-            || self.claims_to_lead()
-            || self.record.serving_status() != PoolerServingStatus::Serving
+        let has_led = self.claims_to_lead() || self.record.serving_status() != PoolerServingStatus::Serving;
+        self.is_promoted() || (has_led && self.source().is_empty())
     }
 
     /// The registration.
@@ -136,7 +135,7 @@ impl ObservedPooler {
     }
 
     /// True if its PostgreSQL accepts writes. The pooler may refuse them nevertheless.
-    fn is_promoted(&self) -> bool {
+    pub fn is_promoted(&self) -> bool {
         self.status().is_some_and(|status| {
             status.postgres_ready && status.postgres_status() == PostgresStatus::Primary
         })

@@ -20,8 +20,6 @@ const EXECUTE_QUERY: [&str; 2] = [
 
 /// Longest duration of a script.
 const SCRIPT: Duration = Duration::from_secs(30);
-/// Time after which a quick query counts as waiting behind the clients of `postgres`.
-const CROWDED: Duration = Duration::from_secs(1);
 /// Number of connections that a pooler opens in advance. To check logins, it never opens more than these.
 const SPARE: usize = 5;
 /// Keeps a connection busy for long enough that the next query needs another one.
@@ -75,13 +73,15 @@ pub async fn end_sessions_on_standby(standby: &Registered<MultiPooler>, age: Dur
     in_session(standby, None, query, BOUND).await.map(drop)
 }
 
-/// Runs a quick query on any instance. If clients have all connections of `postgres`, it uses those of the pooler's own role.
+/// Runs a quick query on any instance, if possible with the pooler's own role, whose connections no client can use up.
 pub async fn ask(pooler: &Registered<MultiPooler>, query: &str) -> Result<String, Error> {
-    let mut answer = run(pooler, request(None, "", query.to_owned()), CROWDED).await;
-    if answer.as_ref().is_err_and(|error| !error.is_unsent()) {
-        answer = run(pooler, request(None, POOLER, query.to_owned()), CROWDED).await.or(answer);
+    if pooler.has_own_role {
+        match run(pooler, request(None, POOLER, query.to_owned()), BOUND).await {
+            Err(error) if !error.is_unsent() => {}
+            answer => return Ok(answer?.unwrap_or_default()),
+        }
     }
-    Ok(answer?.unwrap_or_default())
+    Ok(in_session(pooler, None, query.to_owned(), BOUND).await?.unwrap_or_default())
 }
 
 /// True if a quick query is known to say so.
@@ -113,8 +113,7 @@ fn request(target: Option<Target>, user: &str, query: String) -> ExecuteQueryReq
 pub async fn streams(standby: &Registered<MultiPooler>) -> Result<bool, Error> {
     let query = "select pg_catalog.count(*) from pg_catalog.pg_stat_wal_receiver \
                  where status operator(pg_catalog.=) 'streaming'";
-    let request = ExecuteQueryRequest { query: query.to_owned(), target: None, options: None };
-    Ok(run(standby, request, BOUND).await?.as_deref() != Some("0"))
+    Ok(ask(standby, query).await? != "0")
 }
 
 /// Lets a pooler open some connections while it can. A pooler reads the password of the superuser only when it starts.

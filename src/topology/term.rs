@@ -11,6 +11,7 @@ use multigres_planner::succession::{Position, Voter, lsn};
 use tokio::time::{sleep, timeout};
 
 use super::cohort::CohortLeader;
+use super::poolers::unless_lost;
 use super::proto::multigres::id::ComponentType;
 use super::proto::multigres::{
     CoordinatorProposal, Id, MultiPooler, ProposeRequest, ProposeResponse, RecruitRequest, RecruitResponse,
@@ -77,8 +78,7 @@ impl Term {
     pub async fn recruit(&self, pooler: &Pooler, bound: Duration) -> Result<Position, String> {
         let request = RecruitRequest { term_revocation: Some(self.revocation.clone()) };
         let response = async { pooler.peer()?.call(RECRUIT, request, bound).await };
-        let RecruitResponse { consensus_status } =
-            response.await.map_err(|error: Error| error.to_string())?;
+        let RecruitResponse { consensus_status } = unless_lost(pooler, response).await?;
         // Another pod may have got the address.
         let status = consensus_status.filter(|status| status.id == pooler.id);
         status.and_then(|status| status.position()).ok_or_else(|| "it reports no position".to_owned())
@@ -136,10 +136,9 @@ impl Term {
         };
         let standbys: Vec<_> =
             recruited.iter().copied().filter(|pooler| pooler.id != next.pooler.id).collect();
+        let answer = async { next.pooler.peer()?.call(PROPOSE, request, PROMOTION).await };
         tokio::select! {
-            answer = async { next.pooler.peer()?.call(PROPOSE, request, PROMOTION).await } => {
-                answer.map(|ProposeResponse {}| ()).map_err(|error| error.to_string())
-            }
+            answer = unless_lost(next.pooler, answer) => answer.map(|ProposeResponse {}| ()),
             never = wake(&standbys) => match never {},
         }
     }
@@ -153,7 +152,7 @@ pub fn voter(pooler: &Pooler, recruited: Option<Position>) -> Voter {
 /// Tells poolers about their new primary. Those that do not answer are told later.
 pub async fn tell(next: CohortLeader<'_>, poolers: &[&Pooler]) {
     let others = poolers.iter().filter(|pooler| pooler.id != next.pooler.id);
-    let calls: Vec<_> = others.map(|pooler| next.lead(pooler)).collect();
+    let calls: Vec<_> = others.map(|pooler| unless_lost(pooler, next.lead(pooler))).collect();
     for error in join_all(calls).await.into_iter().filter_map(Result::err) {
         tracing::warn!(%error, "an instance was not told about the new primary");
     }

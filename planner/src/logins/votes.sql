@@ -11,9 +11,9 @@ begin
     -- Before a vote, a pooler repeats this query until it gets three equal answers, which a stalled replay would give too.
     -- The standby would then vote with an outdated rule. A new shard has no commits to lose.
     ('pg_last_wal_replay_lsn', $body$begin
-      if current_query() = 'SELECT pg_last_wal_replay_lsn(), pg_is_wal_replay_paused()' then
+      if pg_catalog.current_query() = 'SELECT pg_last_wal_replay_lsn(), pg_is_wal_replay_paused()' then
         if exists (select from multigres.current_rule where coordinator_term > 0) and not (:has_replayed) then
-          return '0/0'::pg_lsn + floor(extract(epoch from clock_timestamp()) * 1000);
+          return '0/0'::pg_catalog.pg_lsn + pg_catalog.floor(extract(epoch from pg_catalog.clock_timestamp()) * 1000);
         end if;
       end if;
       return pg_catalog.pg_last_wal_replay_lsn();

@@ -20,7 +20,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(3);
 /// The course of a vacancy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Interregnum {
-    /// The term of the primary, if the voters confirm its failure, and the moment since which both have been so.
+    /// The term of the primary and if the voters confirm its failure, since the moment from which it is known to have failed.
     vacant: Option<((i64, bool), Moment)>,
     /// The term of an orchestrator's election, and the moment at which it was first seen.
     rival: Option<(i64, Moment)>,
@@ -28,9 +28,10 @@ pub(super) struct Interregnum {
 }
 
 impl Interregnum {
-    pub(super) fn update(&mut self, ShardState { roles, now, .. }: &ShardState) {
+    pub(super) fn update(&mut self, shard @ ShardState { roles, now, .. }: &ShardState) {
         let vacancy = roles.vacancy.as_ref();
-        self.vacant = lasting(self.vacant, vacancy.map(|vacancy| (vacancy.term, vacancy.is_confirmed)), *now);
+        let failed = vacancy.filter(|vacancy| patience(shard, vacancy).is_some());
+        self.vacant = lasting(self.vacant, failed.map(|vacancy| (vacancy.term, vacancy.is_confirmed)), *now);
         self.rival = lasting(self.rival, vacancy.and_then(|vacancy| vacancy.rival), *now);
     }
 

@@ -6,7 +6,7 @@
 #
 # An orchestrator with an outdated view may rewind the new primary to the one that was just deposed, which would discard
 # acknowledged commits. Such a source is on an earlier timeline, and no standby acknowledges its commits. The script then reports
-# that nothing is to do, so that the pooler starts PostgreSQL again. Without an answer, it fails.
+# that nothing is to do, so that the pooler starts PostgreSQL again. Without an answer, nothing is rewound either.
 #
 # Data that is partly rewound is unusable too, even if it starts. So a rewind outlives a caller that gives up, and the file
 # UNFINISHED stays beside the data if it is aborted anyway. `pg_ctl` then starts no server, and `copy-data` replaces the data.
@@ -20,6 +20,14 @@ KEPT=$VOLUME/rewound REWINDS=3 SEGMENTS=8
 refuse() {
     echo "$1" >&2
     exit 1
+}
+
+# After a failure, the pooler would leave PostgreSQL stopped, and the next election would lack its vote. So the dry run, which
+# comes first, reports that nothing is to do.
+doubt() {
+    [ -n "$is_dry" ] || refuse "nothing is rewound, because $1"
+    echo "no rewind required: $1"
+    exit
 }
 
 # Prints the values of the lines of `pg_controldata` that are named $1 or $2.
@@ -46,11 +54,11 @@ check_source() {
     case $state in
     acknowledged) return 0 ;;
     standby) ;;
-    '' | *[!0-9A-F]*) refuse "nothing is rewound, because the source does not tell if it is the primary" ;;
+    '' | *[!0-9A-F]*) doubt "the source does not tell if it is the primary" ;;
     *)
         # After a crash, a new timeline may have no checkpoint yet.
         own=$(control "Latest checkpoint's TimeLineID" "Min recovery ending loc's timeline" | sort -n | tail -n 1)
-        [ "${own:-0}" -gt 0 ] || refuse "nothing is rewound, because the timeline of the data cannot be read"
+        [ "${own:-0}" -gt 0 ] || doubt "the timeline of the data cannot be read"
         [ "$((0x$state))" -lt "$own" ] || return 0
         ;;
     esac
@@ -98,6 +106,10 @@ keep_wal() {
     echo "after $1 on timeline $2; $directory has $kept of its $found segments" >"$KEPT/notice"
 }
 
+case " $* " in
+*' --dry-run '*) is_dry=yes ;;
+*) is_dry= ;;
+esac
 [ ! -e "$UNFINISHED" ] || refuse "an earlier rewind is still running, or was aborted"
 save_synchronous_standbys
 if [ -n "${POOLER_ROLE:-}" ]; then
@@ -109,9 +121,7 @@ fi
 if [ "${1-}" = --source-server ] && [ "$(cat "$PGDATA/PG_VERSION")" -lt 16 ]; then
     psql -Xwq -d "$2" -c CHECKPOINT
 fi
-case " $* " in
-*' --dry-run '*) exec pg_rewind "$@" ;;
-esac
+[ -z "$is_dry" ] || exec pg_rewind "$@"
 if [ "${1-}" = --source-server ]; then
     trial=$(LC_ALL=C pg_rewind "$@" --dry-run 2>&1) || refuse "$trial"
     fork=$(echo "$trial" | sed -n 's/.*servers diverged at WAL location \(.*\) on timeline /\1 /p')

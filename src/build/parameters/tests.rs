@@ -149,6 +149,8 @@ fn nothing_is_rewound_without_an_answer() {
         let output = with_scripts(17, programs, "pg_rewind --source-server host=a 2>&1; echo $?");
         let (message, code) = output.split_once('\n').unwrap();
         assert!(message.contains(expected) && code == "1\n", "{psql}, {control}: {output}");
+        let dry = with_scripts(17, programs, "pg_rewind --source-server host=a --dry-run; echo $?");
+        assert!(dry.contains(expected) && dry.ends_with(&format!("\n{trial}\n")), "{psql}, {control}: {dry}");
     }
 }
 

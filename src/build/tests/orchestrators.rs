@@ -5,10 +5,12 @@ use super::*;
 #[test]
 fn orchestrators_take_turns_from_revision_7() {
     for (revision, expected, jitter, threshold) in
-        [(6, [12; 4], None, "10s"), (7, [15, 30, 35, 50], Some("0s"), "24h")]
+        [(6, [12; 4], None, "10s"), (7, [15, 25, 35, 45], Some("0s"), "24h")]
     {
         let mut cluster = sample();
         cluster.spec.workload_revision = Some(revision);
+        cluster.spec.orchestrator =
+            serde_json::from_value(serde_json::json!({"spec": {"replicas": 2}})).unwrap();
         let found = pods(&rendered(&cluster)).into_iter().flat_map(|pod| pod.containers);
         let mut turns: Vec<u32> = Vec::new();
         for orch in found.filter(|container| container.name == "multiorch") {

@@ -83,7 +83,8 @@ pub async fn elect(
     to: &str,
 ) -> Result<(), Trouble> {
     let global = topology::of_shard(shard, cx).await?;
-    let Some(running) = Running::begin(shard, cx, Task::Handover) else { return Ok(()) };
+    let running = cx.fence.is_open().then(|| Running::begin(shard, cx, Task::Handover));
+    let Some(running) = running.flatten() else { return Ok(()) };
     let order = ElectionOrder { vacancy: vacancy.cloned(), to: to.to_owned(), at: cx.clock.now().0 };
     let former = vacancy.and_then(|vacancy| roles.members.get(&vacancy.primary));
     let lost = former.filter(|former| former.is_lost).map(|former| Id::from(&former.id));

@@ -63,9 +63,9 @@ async fn read(shard: &MultiShard, cx: &Context, pod: &str, id: &Id) -> Option<Fa
     let answer = answer.inspect_err(|error| tracing::debug!(%error, pod, "its volume is not known"));
     let facts: Facts = serde_json::from_str(&answer.ok()??).ok()?;
     if !facts.discarded.is_empty() {
+        cx.topology.query(&global, id, CLEAR_NOTICE.to_owned()).await.ok()?;
         let note = format!("A rewind of pod {pod} discarded its WAL {}", facts.discarded.trim_end());
         cx.events.once(&shard.object_ref(&()), EventReason::WalDiscarded, note).await;
-        cx.topology.query(&global, id, CLEAR_NOTICE.to_owned()).await.ok()?;
     }
     Some(facts)
 }

@@ -4,7 +4,7 @@ use multigres_crds::v1alpha1::DurabilityPolicy;
 use multigres_planner::roles::{Failure, Vacancy};
 use multigres_planner::succession::{Voter, can_elect};
 
-use super::ObservedPooler;
+use super::{ObservedPooler, half_promoted};
 use crate::topology::proto::multigres::{Id, PostgresStatus, ShardRule};
 
 /// The name under which the operator asks for promises.
@@ -33,7 +33,12 @@ pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<V
     let primary = poolers.iter().find(|observed| observed.id() == *leader);
     let failure = match primary.filter(|primary| !primary.is_unreachable) {
         None => Failure::Unreachable,
-        Some(primary) if !primary.can_vote() => Failure::Down,
+        // A pooler whose clients have all its connections reports no role, and writes no heartbeat. But its standbys stream.
+        Some(primary) if !primary.can_vote() => {
+            let may_be_busy = primary.status().is_none_or(|status| status.postgres_ready)
+                && voters().any(ObservedPooler::streams);
+            (!may_be_busy).then_some(Failure::Down)?
+        }
         Some(primary) if !primary.is_promoted() => Failure::Resigned,
         Some(_) => voters().any(|voter| voter.is_abandoned(term)).then_some(Failure::Deserted)?,
     };
@@ -45,13 +50,23 @@ pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<V
     let can_elect = can_elect(&ballots.iter().map(voter).collect::<Vec<_>>(), policy)
         // If all are fresh copies of a backup, they may still be replaying the archive, which a vote would end.
         && voters().any(|voter| voter.is_member() || !voter.source().is_empty())
-        && !poolers.iter().any(ObservedPooler::is_taking_over);
+        && !poolers.iter().any(ObservedPooler::is_being_promoted)
+        && !half_promoted(poolers).is_some_and(ObservedPooler::can_vote);
+    let is_unheard = voters().all(|voter| voter.is_quiet || !voter.streams());
+    let is_confirmed = match failure {
+        Failure::Resigned => true,
+        // A standby that does not answer the operator may still acknowledge its commits.
+        Failure::Deserted => {
+            is_unheard
+                && (voters().count() == ballots.len() || primary.is_some_and(|primary| primary.is_quiet))
+        }
+        Failure::Unreachable | Failure::Down => is_unheard,
+    };
     can_elect.then(|| Vacancy {
         primary: primary.map(|primary| primary.record.pod().to_owned()).unwrap_or_default(),
         term,
         failure,
-        is_confirmed: failure == Failure::Resigned
-            || voters().all(|voter| voter.is_quiet || !voter.streams()),
+        is_confirmed,
         voters: voters().map(|voter| voter.record.pod().to_owned()).collect(),
         rival: poolers
             .iter()
@@ -69,10 +84,8 @@ impl ObservedPooler {
         (is_standby || self.is_promoted()) && self.position().is_some() && !self.is_of_other_version
     }
 
-    /// True if it has won an election, but has not written its rule yet.
-    fn is_taking_over(&self) -> bool {
+    fn is_being_promoted(&self) -> bool {
         self.status().is_some_and(|status| status.postgres_status() == PostgresStatus::Promoting)
-            || (self.is_half_promoted() && self.can_vote())
     }
 
     fn promised_to_orchestrator(&self) -> Option<i64> {

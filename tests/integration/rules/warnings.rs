@@ -258,7 +258,7 @@ pub const CREATED: &[Warned] = &[
             one_cell(c);
             c["spec"]["orchestrator"] = json!({"spec": {"replicas": 1}});
         },
-        "no failover if the only orchestrator fails with the primary's node",
+        "no failover if the operator and the only orchestrator fail with the primary",
         one_cell,
     ),
     (

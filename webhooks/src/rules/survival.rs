@@ -76,7 +76,7 @@ fn loss_of_a_node(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         && cx.new.knows(&Path::new("spec.orchestrator"))
         && orchestrators_per_cell(spec) == 1
     {
-        report.warn("no failover if the only orchestrator fails with the primary's node: set orchestrator.spec.replicas to 2");
+        report.warn("no failover if the operator and the only orchestrator fail with the primary: set orchestrator.spec.replicas to 2");
     }
 }
 
@@ -136,7 +136,7 @@ mod tests {
         let replicas =
             |replicas: i32| edit("/spec", "/orchestrator", json!({"spec": {"replicas": replicas}}));
         let warned: &[&str] = &[
-            "no failover if the only orchestrator fails with the primary's node: set orchestrator.spec.replicas to 2",
+            "no failover if the operator and the only orchestrator fail with the primary: set orchestrator.spec.replicas to 2",
         ];
         create(
             "W36",
