@@ -353,7 +353,8 @@ impl Topology for Client {
         order: &ElectionOrder,
         clients: &dyn DirectClients,
     ) -> Result<Option<String>, String> {
-        elect(&observe_poolers(global, shard).await.0, order, shard.durability_policy, clients).await
+        let (poolers, unseen) = observe_poolers(global, shard).await;
+        elect(&poolers, unseen.is_empty(), order, shard.durability_policy, clients).await
     }
 
     async fn until_unreachable(&self, pooler: SocketAddr) {

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::cohort::CohortLeader;
 use super::handover::DirectClients;
 use super::proto::multigres::{Id, ShardRule};
-use super::roles::{ObservedPooler, ballots, half_promoted, newest_rule, vacancy};
+use super::roles::{ObservedPooler, ballots, half_promoted, newest_rule, vacancy, with_third_voter};
 use super::term::{DEMOTION, Term, tell, voter};
 
 /// Longest time for which an election waits for the readers, which the operator otherwise tells later.
@@ -32,14 +32,20 @@ pub struct ElectionOrder {
 }
 
 /// Returns the pod of the new primary, once the other voters follow it or have failed to. None if the poolers are no
-/// longer in the state of the order.
+/// longer in the state of the order. `are_all` is false if a cell that does not answer may have further ones.
 pub async fn elect(
     poolers: &[ObservedPooler],
+    are_all: bool,
     order: &ElectionOrder,
     policy: DurabilityPolicy,
     clients: &dyn DirectClients,
 ) -> Result<Option<String>, String> {
     let Some(rule) = outgoing_rule(poolers, order, policy) else { return Ok(None) };
+    let whole = with_third_voter(poolers, rule);
+    if whole != *rule && !are_all {
+        return Err("the cohort has only two members, and the topology of a cell does not answer".to_owned());
+    }
+    let rule = &whole;
     let (term, ballots) = (Term::after(rule, poolers, order.at), ballots(poolers, rule));
     tracing::info!("election: recruiting");
     let votes: Vec<_> = ballots.iter().map(|(id, observed)| vote(&term, id, *observed)).collect();

@@ -11,7 +11,7 @@ use multigres_crds::v1alpha1::{DurabilityPolicy, Truth};
 use multigres_planner::roles::{HiddenFault, PoolerId, PoolerState, Role, Roles};
 use multigres_planner::succession::{MAX_LAG, Position, lsn};
 
-pub use self::vacancy::{OPERATOR, ballots, newest_rule, vacancy};
+pub use self::vacancy::{OPERATOR, ballots, newest_rule, vacancy, with_third_voter};
 use super::cohort::CohortLeader;
 use super::poolers::LoginFailure;
 use super::proto::multigres::id::ComponentType;

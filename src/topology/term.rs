@@ -130,6 +130,8 @@ impl Term {
                 term_revocation: Some(self.revocation.clone()),
                 proposal_leader: Some(next.address()),
                 proposed_rule: Some(next.rule.clone()),
+                // The cohort is the same, or has got its third voter back.
+                skip_outgoing_quorum: true,
             }),
             reason: OPERATOR.to_owned(),
             accepted_node_ids: recruited.iter().filter_map(|pooler| pooler.id.clone()).collect(),

@@ -330,6 +330,9 @@ pub struct CoordinatorProposal {
     pub proposal_leader: ::core::option::Option<PoolerAddress>,
     #[prost(message, optional, tag = "3")]
     pub proposed_rule: ::core::option::Option<ShardRule>,
+    /// Only the new cohort must acknowledge the rule.
+    #[prost(bool, tag = "4")]
+    pub skip_outgoing_quorum: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ProposeRequest {

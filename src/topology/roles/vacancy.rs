@@ -15,6 +15,27 @@ pub fn newest_rule(poolers: &[ObservedPooler]) -> Option<&ShardRule> {
     poolers.iter().filter_map(ObservedPooler::rule).max_by_key(|rule| rule.rule_number)
 }
 
+/// A rule whose cohort has the third voter of its shard again, if only that lets it elect.
+///
+/// Orchestrators remove a voter while its pod restarts. If the primary fails before they have added it, the other standby has
+/// every acknowledged commit. Any other election needs one of the two standbys too, whichever rule it starts from.
+pub fn with_third_voter(poolers: &[ObservedPooler], rule: &ShardRule) -> ShardRule {
+    let is_outside = |observed: &&ObservedPooler| {
+        !observed.record.is_reader() && !rule.cohort_members.contains(&observed.id())
+    };
+    let outsiders: Vec<_> = poolers.iter().filter(is_outside).collect();
+    let mut whole = rule.clone();
+    if let [(absent, None), (_, Some(standby))] | [(_, Some(standby)), (absent, None)] =
+        ballots(poolers, rule)[..]
+        && rule.leader_id.as_ref() == Some(absent)
+        && standby.has_followed()
+        && let [third] = outsiders[..]
+    {
+        whole.cohort_members.push(third.id());
+    }
+    whole
+}
+
 /// The members of a rule's cohort, each with its pooler if that can vote.
 pub fn ballots<'a>(
     poolers: &'a [ObservedPooler],
@@ -26,7 +47,7 @@ pub fn ballots<'a>(
 
 /// See [`multigres_planner::roles::Roles::vacancy`].
 pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<Vacancy> {
-    let rule = newest_rule(poolers)?;
+    let rule = &with_third_voter(poolers, newest_rule(poolers)?);
     let (leader, term) = (rule.leader_id.as_ref()?, rule.rule_number?.coordinator_term);
     let ballots = ballots(poolers, rule);
     let voters = || ballots.iter().filter_map(|(_, observed)| *observed);
@@ -49,7 +70,7 @@ pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<V
     };
     let can_elect = can_elect(&ballots.iter().map(voter).collect::<Vec<_>>(), policy)
         // If all are fresh copies of a backup, they may still be replaying the archive, which a vote would end.
-        && voters().any(|voter| voter.is_member() || !voter.source().is_empty())
+        && voters().any(ObservedPooler::has_followed)
         && !poolers.iter().any(ObservedPooler::is_being_promoted)
         && !half_promoted(poolers).is_some_and(ObservedPooler::can_vote);
     let is_unheard = voters().all(|voter| voter.is_quiet || !voter.streams());
@@ -82,6 +103,11 @@ impl ObservedPooler {
         let is_standby =
             self.status().is_some_and(|status| status.postgres_ready && status.replication_status.is_some());
         (is_standby || self.is_promoted()) && self.position().is_some() && !self.is_of_other_version
+    }
+
+    /// False for a fresh copy of a backup.
+    fn has_followed(&self) -> bool {
+        self.is_member() || !self.source().is_empty()
     }
 
     fn is_being_promoted(&self) -> bool {

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 pub use combined::combined_faults_lose_no_write;
 pub use superuser::{NAMESPACE, an_updated_cluster_gets_the_superuser, poolers_have_their_own_superuser};
 
-use super::failover::another_primary;
+use super::failover::{another_primary, without_pod};
 use super::handover::request;
 use crate::bench::{Bench, operator_addresses};
 use crate::cluster::{Cluster, Seen, is_ready, patiently};
@@ -124,6 +124,17 @@ async fn write_past_the_second(trial: &Trial<'_>) -> anyhow::Result<()> {
 pub async fn restarted_orchestrators_stop_no_election(bench: &mut Bench) -> anyhow::Result<()> {
     let trial = Trial::begin(bench, "the orchestrators restart while the primary is away").await?;
     trial.end_after(&[Down(Second), Silence(Primary), RestartOrchestrators, Up(Second), Writes]).await
+}
+
+/// The orchestrators have removed a restarting standby from the cohort when the primary fails.
+pub async fn a_returning_standby_completes_the_quorum(bench: &mut Bench) -> anyhow::Result<()> {
+    let trial = Trial::begin(bench, "the primary crashes while a standby is outside the cohort").await?;
+    without_pod(trial.cluster, trial.pod(Second), async {
+        trial.until_true(First, "select cardinality(cohort_members) = 2 from multigres.current_rule").await?;
+        trial.run(&[Writes, Down(Primary)]).await
+    })
+    .await?;
+    trial.end_after(&[Writes]).await
 }
 
 pub async fn a_hanging_repository_stops_no_promotion(bench: &mut Bench) -> anyhow::Result<()> {

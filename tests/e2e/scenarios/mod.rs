@@ -139,6 +139,10 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(elections::an_election_awaits_stalled_replay, "Replay stalls, and the primary crashes"),
     scenario!(elections::orchestrators_await_stalled_replay, "Replay stalls in a paused cluster"),
     scenario!(elections::restarted_orchestrators_stop_no_election, "Orchestrators start without a primary"),
+    scenario!(
+        elections::a_returning_standby_completes_the_quorum,
+        "The cohort has two members in a failover"
+    ),
     scenario!(elections::a_hanging_repository_stops_no_promotion, "The repository hangs in a failover"),
     scenario!(elections::a_busy_successor_takes_over, "A long query runs on the successor"),
     scenario!(elections::kept_sessions_leave_a_silent_primary, "The primary's network dies"),

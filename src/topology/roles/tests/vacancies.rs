@@ -74,3 +74,23 @@ fn only_a_later_term_of_an_orchestrator_is_a_rival() {
         assert_eq!(roles(&[lost("a"), standby, waiting("c")], [], AtLeast2).vacancy, Some(expected));
     }
 }
+
+#[test]
+fn a_cohort_of_two_elects_only_together_with_the_third_voter() {
+    let of_two = |mut observed: ObservedPooler| {
+        let rule = consensus(&mut observed).current_position.as_mut().unwrap().rule.as_mut().unwrap();
+        rule.cohort_members.retain(|id| id.name != "c");
+        observed
+    };
+    let standby = |name| of_two(waiting(name));
+    let copy = of_two(recruited(member("b"), 0, ""));
+    for (case, poolers, expected) in [
+        ("it is back", vec![lost("a"), standby("b"), standby("c")], true),
+        ("it is away", vec![lost("a"), standby("b"), lost("c")], false),
+        ("the standby with the commits is away", vec![lost("a"), lost("b"), standby("c")], false),
+        ("that standby has lost its volume", vec![lost("a"), copy, standby("c")], false),
+        ("a fourth one may have joined", vec![lost("a"), standby("b"), standby("c"), lost("d")], false),
+    ] {
+        assert_eq!(roles(&poolers, [], AtLeast2).vacancy.is_some(), expected, "{case}");
+    }
+}
