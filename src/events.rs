@@ -44,6 +44,8 @@ pub enum EventReason {
     InstanceNotReplaced,
     /// A standby that had no primary to follow was freed.
     StandbyFreed,
+    /// Direct clients of a superuser had taken the reserved connections of an instance, and some of their sessions were ended.
+    SessionsEnded,
     /// A pod was evicted for a rollout or a repair.
     PodEvicted,
     /// A pod was deleted for a rollout or a repair.

@@ -197,6 +197,16 @@ pub trait Topology: Send + Sync + 'static {
         Err(Error::Absent)
     }
 
+    /// Ends sessions of direct clients that have taken the reserved connections of an instance. Returns their number.
+    async fn free_reserve(
+        &self,
+        _global: &Access,
+        _shard: &MultiShardSpec,
+        _pooler: &Id,
+    ) -> Result<u32, Error> {
+        Err(Error::Absent)
+    }
+
     /// Makes a standby follow the primary.
     async fn point_standby(
         &self,

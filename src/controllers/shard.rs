@@ -17,6 +17,7 @@ mod notices;
 mod objects;
 mod observe;
 mod readiness;
+mod reserve;
 mod returns;
 mod routes;
 mod shard_map;

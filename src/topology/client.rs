@@ -331,6 +331,11 @@ impl Topology for Client {
         sql::end_sessions_on_standby(&global.pooler(standby).await?, age).await
     }
 
+    async fn free_reserve(&self, global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<u32, Error> {
+        let pooler = global.pooler(pooler).await?.with_own_role(shard.pods.has(Feature::PoolerRole));
+        Ok(sql::ask(&pooler, include_str!("free_reserve.sql")).await?.parse().unwrap_or_default())
+    }
+
     async fn point_standby(&self, global: &Access, shard: &MultiShardSpec, reader: &Id) -> Result<(), Error> {
         point_standby(global, shard, reader).await
     }

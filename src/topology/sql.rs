@@ -76,7 +76,10 @@ pub async fn end_sessions_on_standby(standby: &Registered<MultiPooler>, age: Dur
 /// Runs a quick query on any instance, if possible with the pooler's own role, whose connections no client can use up.
 pub async fn ask(pooler: &Registered<MultiPooler>, query: &str) -> Result<String, Error> {
     if pooler.has_own_role {
-        match run(pooler, request(None, POOLER, query.to_owned()), BOUND).await {
+        // This role has safe settings. With others, the query would take a connection away from the pooler for good.
+        let options = Some(ExecuteOptions { user: POOLER.to_owned(), ..ExecuteOptions::default() });
+        match run(pooler, ExecuteQueryRequest { query: query.to_owned(), target: None, options }, BOUND).await
+        {
             Err(error) if !error.is_unsent() => {}
             answer => return Ok(answer?.unwrap_or_default()),
         }
@@ -96,17 +99,10 @@ pub async fn in_session(
     query: String,
     bound: Duration,
 ) -> Result<Option<String>, Error> {
-    run(pooler, request(target, "", query), bound).await
-}
-
-fn request(target: Option<Target>, user: &str, query: String) -> ExecuteQueryRequest {
     // A `set` among the statements would hide the result, because a pooler returns only the first one.
     let session_settings = SESSION.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
-    ExecuteQueryRequest {
-        query,
-        target,
-        options: Some(ExecuteOptions { session_settings, user: user.to_owned() }),
-    }
+    let options = Some(ExecuteOptions { session_settings, ..ExecuteOptions::default() });
+    run(pooler, ExecuteQueryRequest { query, target, options }, bound).await
 }
 
 /// True if a standby streams from a primary. This costs its pooler much less than its status.

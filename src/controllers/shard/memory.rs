@@ -60,6 +60,8 @@ pub(super) struct Remembered {
     pub primary_route: Option<PrimaryRoute>,
     /// The pods that this Service has left and that may still have its sessions, with the moment of leaving.
     pub left: BTreeMap<String, Moment>,
+    /// Moment at which the reserved connections were last checked.
+    pub reserve_checked: Option<Moment>,
     pub read_routes: ReadRoutes,
     /// Reason of the condition `BackedUp`.
     pub backed_up: Reported,

@@ -94,6 +94,14 @@ pub async fn full_instances_stop_no_failover(bench: &mut Bench) -> anyhow::Resul
     let counts: Vec<usize> = sessions.iter().map(Vec::len).collect();
     cluster.report.note(&format!("sessions of each instance: {counts:?}"));
     ensure!(counts.iter().all(|count| (100..=180).contains(count)), "{counts:?}");
+    let superuser = Connection::made(cluster.client(), &cluster.manifest).await?;
+    let fills = seen.pods.iter().map(async |pod| {
+        fill(login(cluster, node, &superuser, &pod.name_any()).await?.of("postgres", "direct")).await
+    });
+    let reserves = try_join_all(fills).await?;
+    let is_freed = |sessions: &Vec<Client>| sessions.iter().any(Client::is_closed);
+    cluster.until("the superuser's clients have left the reserve", |_| reserves.iter().all(is_freed)).await?;
+    ensure!(!sessions.iter().any(is_freed), "sessions of the role were ended");
     let backup = ended(cluster, &request(cluster, "while-full", json!({"type": "full"})).await?).await?;
     ensure!(backup.status.as_ref().is_some_and(MultigresBackupStatus::is_complete), "{backup:?}");
     fail_over(cluster).await?;

@@ -1,0 +1,36 @@
+//! Keeps connections free for poolers, backups and rewinds. PostgreSQL reserves them for all superusers, and so also for
+//! the direct clients of `postgres`. A pooler always has an open connection, through which these are ended.
+
+use std::time::Duration;
+
+use kube::Resource;
+use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::shard::ShardState;
+
+use crate::controllers::child::topology;
+use crate::controllers::context::Context;
+use crate::events::EventReason;
+
+const INTERVAL: Duration = Duration::from_secs(15);
+
+/// Frees the reserve of each instance that answers, if that is due.
+pub async fn keep_free(shard: &MultiShard, cx: &Context, state: &ShardState) {
+    let is_due = state.now.is_due(cx.shards.with(shard, |known| known.reserve_checked), INTERVAL);
+    if !is_due || !shard.spec.is_direct() || state.is_paused || state.handovers.is_under_way {
+        return;
+    }
+    cx.shards.with(shard, |known| known.reserve_checked = Some(state.now));
+    for (pod, member) in
+        state.roles.members.iter().filter(|(_, member)| member.role.is_some() && !member.stopped)
+    {
+        if let Ok(global) = topology::of_shard(shard, cx).await
+            && let Ok(1..) = cx.topology.free_reserve(&global, &shard.spec, &(&member.id).into()).await
+        {
+            let note = format!(
+                "Ended sessions of superusers that had taken the reserved connections of pod {pod}. Give the \
+                 application a role, or raise max_connections"
+            );
+            cx.events.warning(&shard.object_ref(&()), EventReason::SessionsEnded, note).await;
+        }
+    }
+}
