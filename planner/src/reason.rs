@@ -130,7 +130,7 @@ pub enum Reason {
     PasswordIsHash,
     /// The topology server does not answer.
     TopologyUnreachable,
-    /// The topology server, a pooler or an orchestrator refuses a request. The message contains its answer. Check
+    /// The topology server or a pooler refuses a request. The message contains its answer. Check
     /// the credentials in the spec, and the versions of the images.
     TopologyRefused,
     /// An older cluster uses the same topology, or another program writes the same record at the same time. In the

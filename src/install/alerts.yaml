@@ -11,7 +11,7 @@
   risk: Clients cannot write. Committed data stays on the volumes.
   remedy: |-
     The condition `Ready` has the reason, and [status.md](status.md#reasons) says what to do about it. If pods
-    are not ready, describe them. If all pods are ready and there is no primary, read the log of the orchestrators
+    are not ready, describe them. If all pods are ready and there is no primary, read the Events and the log of the orchestrators
     (`multigres.com/component in (multiorch,unitorch)`). If a rollout that has the remedy waits for a primary,
     [force it](status.md#rollouts-without-a-primary).
   over: "`servingWrites` in the status of the MultiShard is `True`."

@@ -42,7 +42,7 @@ pub fn pooled_connections(max_connections: i32, is_direct: bool) -> i32 {
     if is_direct { (max_connections / 5 * 2).max(FEWEST).min(available) } else { available }
 }
 
-/// Number of the connections of an instance that direct clients leave to the superuser, as which poolers, rewinds,
+/// Number of the connections of an instance that direct clients leave to superusers, as which poolers, rewinds,
 /// backups and the operator log in. Standbys stream without one.
 pub fn reserved_connections(max_connections: i32) -> i32 {
     (max_connections / 10).clamp(OTHER_CONNECTIONS, 2 * OTHER_CONNECTIONS)

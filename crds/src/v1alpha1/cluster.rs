@@ -94,7 +94,7 @@ pub struct MultigresClusterSpec {
     /// The admin server. If absent, it is created with default values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin: Option<AdminSection>,
-    /// The orchestrators, which elect the primaries. If absent, they are created with default values.
+    /// The orchestrators, which elect if the operator does not. If absent, they are created with default values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub orchestrator: Option<OrchestratorSection>,
     /// The cells: failure domains, such as zones, each with its own gateway.
@@ -122,7 +122,7 @@ pub struct MultigresClusterSpec {
     /// While true, the cluster cannot be deleted, and no database, table group or pool can be removed from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_protection: Option<bool>,
-    /// While true, the operator changes nothing, and you can edit the objects of the cluster by hand.
+    /// While true, the operator changes nothing and elects no primary, and you can edit the cluster's objects by hand.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paused: Option<bool>,
     /// Replaces all pods, one at a time, whenever the value changes. Set it to the current time.

@@ -464,7 +464,7 @@ pub struct MultiShardStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 101))]
     pub roles: Vec<String>,
-    /// Version of the password Secret for which pods are replaced. Absent until the password changes for the first time.
+    /// Version of the password Secret for which pods are replaced. Absent until a changed password needs new pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_version: Option<String>,
     /// The Secret with the credentials of the bucket with the backups.

@@ -27,7 +27,7 @@ fn no_orchestrator(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let has_none = replicas(spec) == Some(0);
     if let Some(old) = &cx.old {
         if has_none && replicas(old.spec()) != Some(0) && section_is_managed(spec, ChildKind::MultiOrch) {
-            report.warn("orchestrator.spec.replicas is 0: a primary that fails is not replaced; use 1");
+            report.warn("orchestrator.spec.replicas is 0: no failover without the operator; use 1");
         }
     } else if !section_is_managed(spec, ChildKind::MultiOrch) {
         report.warn("orchestrator.managed is false: databases get no primary before you create a MultiOrch");
@@ -199,8 +199,7 @@ mod tests {
                 ),
             ],
         );
-        let fails: &[&str] =
-            &["orchestrator.spec.replicas is 0: a primary that fails is not replaced; use 1"];
+        let fails: &[&str] = &["orchestrator.spec.replicas is 0: no failover without the operator; use 1"];
         update("W24", &[(vec![], vec![none()], fails), (vec![none()], vec![orchestrator(json!({}))], &[])]);
     }
 
