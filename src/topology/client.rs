@@ -359,7 +359,7 @@ impl Topology for Client {
         clients: &dyn DirectClients,
     ) -> Result<Option<String>, String> {
         let (poolers, unseen) = observe_poolers(global, shard).await;
-        elect(&poolers, unseen.is_empty(), order, shard.durability_policy, clients).await
+        Box::pin(elect(&poolers, unseen.is_empty(), order, shard.durability_policy, clients)).await
     }
 
     async fn until_unreachable(&self, pooler: SocketAddr) {

@@ -58,7 +58,7 @@ impl<R> Deref for Registered<R> {
 impl<R> Registered<R> {
     /// A component on this machine.
     pub fn local(record: R) -> Self {
-        Self { record, ip: Some(super::testing::LOCALHOST), tls: None }
+        Self { record, ip: Some(super::testing::LOCALHOST), tls: None, has_own_role: false }
     }
 }
 

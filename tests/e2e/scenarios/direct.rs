@@ -134,7 +134,13 @@ async fn fill(login: Gateway) -> anyhow::Result<Vec<Client>> {
     loop {
         match login.connect().await {
             Ok(session) => sessions.push(session),
-            Err(error) if format!("{error:#}").contains("connection slots") => return Ok(sessions),
+            Err(error)
+                if ["connection slots", "too many clients"]
+                    .iter()
+                    .any(|full| format!("{error:#}").contains(full)) =>
+            {
+                return Ok(sessions);
+            }
             Err(error) => return Err(error),
         }
     }
