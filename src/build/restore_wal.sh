@@ -127,7 +127,7 @@ is_newer() {
 
 # Prints the seconds that the repository gets for the file $1, or 0 for no limit.
 time_limit() {
-    if [ ! -f standby.signal ] || ! is_open; then
+    if [ -f recovery.signal ] || ! is_open; then
         echo 0
     elif [ "${1%.history}" = "$1" ] && [ -s "$PATIENCE" ] && is_newer "$PATIENCE" 30; then
         cat "$PATIENCE"

@@ -358,7 +358,10 @@ impl Topology for Client {
         order: &ElectionOrder,
         clients: &dyn DirectClients,
     ) -> Result<Option<String>, String> {
+        let began = Instant::now();
         let (poolers, unseen) = observe_poolers(global, shard).await;
+        // The orchestrators leave an election alone for 4 s from this time.
+        let order = &ElectionOrder { at: order.at + began.elapsed(), ..order.clone() };
         Box::pin(elect(&poolers, unseen.is_empty(), order, shard.durability_policy, clients)).await
     }
 

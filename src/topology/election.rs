@@ -46,7 +46,9 @@ pub async fn elect(
         return Err("the cohort has only two members, and the topology of a cell does not answer".to_owned());
     }
     let rule = &whole;
-    let (term, ballots) = (Term::after(rule, poolers, order.at), ballots(poolers, rule));
+    let ballots = ballots(poolers, rule);
+    let any_voter = ballots.iter().find_map(|(id, observed)| observed.map(|_| (*id).clone()));
+    let term = Term::after(rule, poolers, order.at).ahead_of_orchestrators(any_voter);
     tracing::info!("election: recruiting");
     let votes: Vec<_> = ballots.iter().map(|(id, observed)| vote(&term, id, *observed)).collect();
     let cohort = join_all(votes).await;
@@ -82,8 +84,9 @@ fn outgoing_rule<'a>(
         return half_promoted(poolers).filter(|observed| observed.record().pod() == order.to)?.rule();
     };
     let now = vacancy(poolers, policy)?;
-    let is_same =
-        now.term == decided.term && now.rival <= decided.rival && now.is_confirmed >= decided.is_confirmed;
+    let is_same = now.term == decided.term
+        && (now.rival.is_none() || decided.rival.is_some())
+        && now.is_confirmed >= decided.is_confirmed;
     newest_rule(poolers).filter(|_| is_same)
 }
 

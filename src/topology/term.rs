@@ -34,6 +34,10 @@ const PROMOTION: Duration = Duration::from_secs(40);
 pub const POLL: Duration = Duration::from_millis(50);
 /// Interval at which the standbys try to stream during a promotion. By themselves, they wait 5 s after a failure.
 const RECONNECT: Duration = Duration::from_millis(500);
+/// Number of terms by which the operator gets ahead of the orchestrators.
+const LEAD: i64 = 5;
+/// Age up to which a promise keeps an orchestrator from electing.
+const RECENT_SECONDS: i64 = 4;
 
 const POSITION: &str = "select pg_catalog.json_build_array(coordinator_term, leader_subterm, \
                         pg_catalog.pg_last_wal_replay_lsn()) from multigres.current_rule";
@@ -46,6 +50,8 @@ pub type Pooler = Registered<MultiPooler>;
 pub struct Term {
     outgoing: ShardRule,
     revocation: TermRevocation,
+    /// The voter whose promise has a later time.
+    postdated: Option<Id>,
 }
 
 impl Term {
@@ -64,7 +70,24 @@ impl Term {
             }),
             outgoing_rule: rule.rule_number,
         };
-        Self { outgoing: rule.clone(), revocation }
+        Self { outgoing: rule.clone(), revocation, postdated: None }
+    }
+
+    /// Keeps orchestrators from competing, which try again each second once their turn has come. Until they see this term,
+    /// theirs are lower. Then they wait while any promise is recent, so that of one `voter` is dated later than the others.
+    pub fn ahead_of_orchestrators(mut self, voter: Option<Id>) -> Self {
+        self.revocation.revoked_below_term += LEAD;
+        Self { postdated: voter, ..self }
+    }
+
+    fn revocation_for(&self, pooler: &Pooler) -> TermRevocation {
+        let mut revocation = self.revocation.clone();
+        if let Some(time) =
+            revocation.coordinator_initiated_at.as_mut().filter(|_| pooler.id == self.postdated)
+        {
+            time.seconds += RECENT_SECONDS;
+        }
+        revocation
     }
 
     /// The number of the rule that it ends.
@@ -76,7 +99,7 @@ impl Term {
     /// Makes a pooler promise the term, and returns the position that it reports. A primary restarts as a standby, and a
     /// standby acknowledges no more commits.
     pub async fn recruit(&self, pooler: &Pooler, bound: Duration) -> Result<Position, String> {
-        let request = RecruitRequest { term_revocation: Some(self.revocation.clone()) };
+        let request = RecruitRequest { term_revocation: Some(self.revocation_for(pooler)) };
         let response = async { pooler.peer()?.call(RECRUIT, request, bound).await };
         let RecruitResponse { consensus_status } = unless_lost(pooler, response).await?;
         // Another pod may have got the address.
@@ -127,7 +150,7 @@ impl Term {
         }
         let request = ProposeRequest {
             proposal: Some(CoordinatorProposal {
-                term_revocation: Some(self.revocation.clone()),
+                term_revocation: Some(self.revocation_for(next.pooler)),
                 proposal_leader: Some(next.address()),
                 proposed_rule: Some(next.rule.clone()),
                 // The cohort is the same, or has got its third voter back.

@@ -22,8 +22,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(3);
 pub(super) struct Interregnum {
     /// The term of the primary and if the voters confirm its failure, since the moment from which it is known to have failed.
     vacant: Option<((i64, bool), Moment)>,
-    /// The term of an orchestrator's election, and the moment at which it was first seen.
-    rival: Option<(i64, Moment)>,
+    /// The moment at which an orchestrator's election was first seen. They repeat one that cannot succeed without end.
+    rival: Option<Moment>,
     tried: Option<Moment>,
 }
 
@@ -31,8 +31,10 @@ impl Interregnum {
     pub(super) fn update(&mut self, shard @ ShardState { roles, now, .. }: &ShardState) {
         let vacancy = roles.vacancy.as_ref();
         let failed = vacancy.filter(|vacancy| patience(shard, vacancy).is_some());
-        self.vacant = lasting(self.vacant, failed.map(|vacancy| (vacancy.term, vacancy.is_confirmed)), *now);
-        self.rival = lasting(self.rival, vacancy.and_then(|vacancy| vacancy.rival), *now);
+        let state = failed.map(|vacancy| (vacancy.term, vacancy.is_confirmed));
+        self.vacant =
+            state.map(|state| self.vacant.filter(|(known, _)| *known == state).unwrap_or((state, *now)));
+        self.rival = vacancy.and_then(|vacancy| vacancy.rival).map(|_| self.rival.unwrap_or(*now));
     }
 
     pub(super) fn note(&mut self, action: &Action, now: Moment) {
@@ -42,17 +44,12 @@ impl Interregnum {
     }
 }
 
-/// A value, and the moment since which it has been observed.
-fn lasting<T: PartialEq>(known: Option<(T, Moment)>, value: Option<T>, now: Moment) -> Option<(T, Moment)> {
-    value.map(|value| known.filter(|(known, _)| *known == value).unwrap_or((value, now)))
-}
-
 /// Proposes an election. The voter with the most WAL wins it, and the proposed one only among equals.
 pub(super) fn propose(shard: &ShardState, ShardMemory { interregnum, .. }: &ShardMemory) -> Option<Action> {
     let (vacancy, (_, since)) = shard.roles.vacancy.as_ref().zip(interregnum.vacant)?;
     may_go(shard, &vacancy.primary, Purpose::Reelect).ok()?;
     let is_due = shard.now.since(since) >= patience(shard, vacancy)?
-        && shard.now.is_due(interregnum.rival.map(|(_, seen)| seen), RIVAL)
+        && shard.now.is_due(interregnum.rival, RIVAL)
         && shard.now.is_due(interregnum.tried, RETRY_INTERVAL);
     let rank = |pod: &&Pod| {
         let pool = shard.pool_of(pod).filter(|pool| !pool.is_read_only && pod.ordinal < pool.desired);

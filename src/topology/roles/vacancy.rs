@@ -117,6 +117,8 @@ impl ObservedPooler {
     fn promised_to_orchestrator(&self) -> Option<i64> {
         let promise = self.answer.as_ref()?.consensus_status.as_ref()?.term_revocation.as_ref()?;
         let is_own = promise.accepted_coordinator_id.as_ref().is_some_and(|id| id.name == OPERATOR);
-        (!is_own).then_some(promise.revoked_below_term)
+        // An election fails if its voters know a later term than the one that it ends.
+        let has_failed = promise.outgoing_rule.is_some_and(|rule| Some(rule.coordinator_term) < self.term());
+        (!is_own && !has_failed).then_some(promise.revoked_below_term)
     }
 }

@@ -22,8 +22,8 @@ use crate::history::Clients;
 use crate::patients::Patients;
 use crate::report::Report;
 use faults::Step::{
-    Crash, Down, HandOver, HangRepository, Lag, Pause, RestartOrchestrators, Resume, Silence, Stall, Up,
-    Wait, Writes,
+    Crash, Down, HandOver, HangRepository, Lag, Pause, RestartOrchestrators, Resume, Silence, Stall, Unpause,
+    Up, Wait, Writes,
 };
 use faults::Voter::{First, Primary, Second};
 use faults::{HASTY, PATIENT, Trial};
@@ -72,6 +72,8 @@ pub async fn an_election_awaits_stalled_replay(bench: &mut Bench) -> anyhow::Res
 pub async fn orchestrators_await_stalled_replay(bench: &mut Bench) -> anyhow::Result<()> {
     let trial = Trial::begin(bench, "replay stalls, and the primary crashes, while paused").await?;
     hide_a_rule(&trial).await?;
+    // Only the operator can elect with a voter that an orchestrator has removed from the cohort again.
+    trial.cluster.settled().await?;
     trial.run(&[Pause]).await?;
     nobody_is_elected(trial, Duration::from_secs(45)).await
 }
@@ -108,7 +110,8 @@ async fn nobody_is_elected(trial: Trial<'_>, stall: Duration) -> anyhow::Result<
             ensure!(!leads, "{} was promoted while replay was stalled", trial.pod(standby));
         }
     }
-    trial.end_after(&[Resume(First), Writes]).await
+    // By now all orchestrators try, and can depose each other's winner. Only the operator ends that.
+    trial.end_after(&[Resume(First), Unpause, Writes]).await
 }
 
 /// Lets the second standby lag, and waits for acknowledged writes that it lacks.

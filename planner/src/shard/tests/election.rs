@@ -76,8 +76,8 @@ fn an_interrupted_vacancy_begins_again() {
 }
 
 #[test]
-fn each_election_of_an_orchestrator_gets_time_to_finish() {
-    for (rival, expected) in [(None, 5), (Some(2), 10), (Some(3), 15)] {
+fn only_the_first_election_of_an_orchestrator_gets_time_to_finish() {
+    for (rival, expected) in [(None, 5), (Some(2), 10), (Some(3), 10)] {
         let mut passes = Passes::new(vacant(), |shard| vacancy(shard).rival = Some(2));
         assert_eq!(passes.during(0..5), "");
         vacancy(&mut passes.shard).rival = rival;
