@@ -22,6 +22,7 @@ mod owner;
 mod poolers;
 mod prefix;
 mod readers;
+mod reconnect;
 mod records;
 mod registered;
 mod repair;
@@ -187,8 +188,8 @@ pub trait Topology: Send + Sync + 'static {
         Err(Error::Absent)
     }
 
-    /// Removes the registration of a pooler and restores it, so that the gateways connect to it again.
-    async fn register_again(&self, _global: &Access, _pooler: &Id) -> Result<(), Error> {
+    /// Makes the gateways close their connection to a pooler, and open another one. This needs the tenant's own etcd.
+    async fn reconnect_gateways(&self, _global: &Access, _pooler: &Id) -> Result<(), Error> {
         Err(Error::Absent)
     }
 

@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::cohort::CohortLeader;
-use super::desired::{database_key, pooler_key};
+use super::desired::database_key;
 use super::election::{ElectionOrder, elect};
 use super::handover::{DirectClients, Handover, HandoverOrder};
 use super::poolers::LoginFailure;
@@ -25,7 +25,8 @@ use super::roles::{ObservedPooler, cohort_leader, roles, vacancy};
 use super::rpc::BOUND;
 use super::{
     Access, Archiver, BackupOrder, Error, EtcdState, Expiry, MemberChange, RecordWrite, Roles, Run,
-    StoredBackup, Survey, SurveyOrder, Topology, backups, poolers, prefix, readers, repair, root, sql,
+    StoredBackup, Survey, SurveyOrder, Topology, backups, poolers, prefix, readers, reconnect, repair, root,
+    sql,
 };
 
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
@@ -300,18 +301,11 @@ impl Topology for Client {
     async fn remove_pooler(&self, global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {
         remove_from_cohort(global, shard, pooler).await?;
         root::check(global, &global.etcd()?).await?;
-        global.cell(&pooler.cell).await?.deregister(pooler).await.map(drop)
+        global.cell(&pooler.cell).await?.deregister(pooler).await
     }
 
-    async fn register_again(&self, global: &Access, pooler: &Id) -> Result<(), Error> {
-        let cell = global.cell(&pooler.cell).await?;
-        let etcd = cell.etcd()?;
-        root::check(&cell, &etcd).await?;
-        if let Some(record) = cell.deregister(pooler).await? {
-            // If the pooler has registered meanwhile, its record stays.
-            etcd.put_if(&pooler_key(&cell.root, pooler), record, 0).await?;
-        }
-        Ok(())
+    async fn reconnect_gateways(&self, global: &Access, pooler: &Id) -> Result<(), Error> {
+        reconnect::gateways(global, pooler).await
     }
 
     async fn remove_from_cohort(

@@ -12,6 +12,9 @@ use super::proto::multigres::{Cell, Id, MultiPooler};
 use super::registered::Registered;
 use super::{ATTEMPTS, Access, Error, RecordWrite, poolers, root};
 
+/// The root of a cell that only makes the gateways connect again.
+pub(super) const NO_ROOT: &str = ".";
+
 /// A record that the operator writes.
 pub(super) struct Record {
     key: String,
@@ -89,7 +92,9 @@ impl Access {
     }
 
     pub(super) async fn cells(&self) -> Result<Vec<Cell>, Error> {
-        self.list("cells", "/Cell").await
+        let mut cells: Vec<Cell> = self.list("cells", "/Cell").await?;
+        cells.retain(|cell| cell.root != NO_ROOT);
+        Ok(cells)
     }
 
     /// The cells of this root, and those of its readers.
@@ -132,19 +137,15 @@ impl Access {
         etcd.put_if(&key, record.encode_to_vec(), 0).await
     }
 
-    /// Removes the registration of a pooler from a cell, if it is the tenant's, and returns it. The record of the cell may
+    /// Removes the registration of a pooler from a cell, if it is the tenant's. The record of the cell may
     /// lead anywhere.
-    pub(super) async fn deregister(&self, id: &Id) -> Result<Option<Vec<u8>>, Error> {
+    pub(super) async fn deregister(&self, id: &Id) -> Result<(), Error> {
         let (etcd, key) = (self.etcd()?, pooler_key(&self.root, id));
-        let Some(found) = etcd.get(&key).await? else { return Ok(None) };
+        let Some(found) = etcd.get(&key).await? else { return Ok(()) };
         if Registered::pooler(decode(&found)?, self).is_none() {
-            return Ok(None);
+            return Ok(());
         }
-        if etcd.delete_if(&key, found.mod_revision).await? {
-            Ok(Some(found.value))
-        } else {
-            Err(Error::Conflict { key })
-        }
+        if etcd.delete_if(&key, found.mod_revision).await? { Ok(()) } else { Err(Error::Conflict { key }) }
     }
 
     /// All records of one kind. Other keys in the same directory are ignored.

@@ -86,7 +86,7 @@ async fn mark_above(access: &Access, etcd: &Etcd) -> Result<Option<KeyValue>, Er
 }
 
 /// True if the etcd was created for the tenant. Nobody can take a root away from it by being faster there.
-async fn is_at_home(access: &Access, etcd: &Etcd) -> bool {
+pub async fn is_at_home(access: &Access, etcd: &Etcd) -> bool {
     let tenant = &access.tenant;
     if tenant.is_standalone || !tenant.has_address(&access.address) {
         return false;

@@ -94,7 +94,7 @@ pub async fn elect(
         let result = cx.topology.elect(&global, &shard.spec, &order, &clients).await;
         // This ends the statements that wait for the lost primary. After a failure, the next pass does it.
         if let (Ok(Some(_)), Some(lost)) = (&result, lost) {
-            drop(cx.topology.register_again(&global, &lost).await);
+            drop(cx.topology.reconnect_gateways(&global, &lost).await);
         }
         drop(running);
         if let Err(why) = result {

@@ -1,9 +1,8 @@
 //! Makes the gateways drop their connections to a pooler whose node has failed, and connect again when it returns.
 //!
 //! Nobody closes their connections to the former address, and gateways of Multigres v0.1.0 send no keepalives. So they would
-//! use them until the kernel gives up, after about 15 minutes, and could not reach the pooler even as the primary. A gateway
-//! closes its connection if the registration is removed. That also ends the statements that wait for the pooler, and the
-//! pauses of up to two minutes between the attempts to reach it.
+//! use them until the kernel gives up, after about 15 minutes, and could not reach the pooler even as the primary.
+//! A new connection also ends the pauses of up to two minutes between their attempts to reach it.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -59,7 +58,7 @@ impl Lost {
     }
 }
 
-/// Registers the poolers again that are lost, or have returned. After a failure, the next pass repeats it.
+/// Tells the gateways about the poolers that are lost, or have returned. After a failure, the next pass repeats it.
 pub async fn announce(shard: &MultiShard, cx: &Context, roles: &Roles) {
     let address = |pod: &str| {
         cx.objects
@@ -72,7 +71,7 @@ pub async fn announce(shard: &MultiShard, cx: &Context, roles: &Roles) {
     let due = cx.shards.with(shard, |known| known.lost.due(roles, address));
     for pod in due.iter().filter(|_| !shard.spec.paused) {
         let Ok(global) = topology::of_shard(shard, cx).await else { return };
-        match cx.topology.register_again(&global, &(&roles.members[pod].id).into()).await {
+        match cx.topology.reconnect_gateways(&global, &(&roles.members[pod].id).into()).await {
             Ok(()) => {
                 cx.shards.with(shard, |known| known.lost.note(pod, roles.members[pod].is_lost));
                 tracing::info!(pod, "the gateways connect to a pooler again");
