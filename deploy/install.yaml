@@ -5773,7 +5773,7 @@ spec:
                     type: object
                 type: object
               orchestrator:
-                description: The orchestrators, which elect the primaries. If absent, they are created with default values.
+                description: The orchestrators, which elect if the operator does not. If absent, they are created with default values.
                 nullable: true
                 properties:
                   managed:
@@ -6384,7 +6384,7 @@ spec:
                     type: object
                 type: object
               paused:
-                description: While true, the operator changes nothing, and you can edit the objects of the cluster by hand.
+                description: While true, the operator changes nothing and elects no primary, and you can edit the cluster's objects by hand.
                 nullable: true
                 type: boolean
               persistentVolumeClaimRetentionPolicy:
@@ -13816,7 +13816,7 @@ spec:
                 nullable: true
                 type: integer
               passwordVersion:
-                description: Version of the password Secret for which pods are replaced. Absent until the password changes for the first time.
+                description: Version of the password Secret for which pods are replaced. Absent until a changed password needs new pods.
                 nullable: true
                 type: string
               pools:

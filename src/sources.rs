@@ -39,8 +39,8 @@ fn statements(file: &str, text: &str) -> Vec<String> {
 
 /// The functions, relations and types that a statement names without their schema.
 fn unqualified(statement: &str) -> Vec<String> {
-    const SYNTAX: [&str; 8] =
-        ["array", "cast", "coalesce", "extract", "greatest", "nullif", "operator", "in"];
+    const SYNTAX: [&str; 9] =
+        ["array", "cast", "coalesce", "extract", "greatest", "least", "nullif", "operator", "in"];
     /// A text that is only compared.
     const POOLER_QUERY: &str = "'SELECT pg_last_wal_replay_lsn(), pg_is_wal_replay_paused()'";
     let statement = statement.replace(POOLER_QUERY, "").replace(".%I", ".name").to_lowercase();

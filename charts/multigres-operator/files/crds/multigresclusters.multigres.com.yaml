@@ -5772,7 +5772,7 @@ spec:
                     type: object
                 type: object
               orchestrator:
-                description: The orchestrators, which elect the primaries. If absent, they are created with default values.
+                description: The orchestrators, which elect if the operator does not. If absent, they are created with default values.
                 nullable: true
                 properties:
                   managed:
@@ -6383,7 +6383,7 @@ spec:
                     type: object
                 type: object
               paused:
-                description: While true, the operator changes nothing, and you can edit the objects of the cluster by hand.
+                description: While true, the operator changes nothing and elects no primary, and you can edit the cluster's objects by hand.
                 nullable: true
                 type: boolean
               persistentVolumeClaimRetentionPolicy:

@@ -2157,7 +2157,7 @@ spec:
                 nullable: true
                 type: integer
               passwordVersion:
-                description: Version of the password Secret for which pods are replaced. Absent until the password changes for the first time.
+                description: Version of the password Secret for which pods are replaced. Absent until a changed password needs new pods.
                 nullable: true
                 type: string
               pools:
