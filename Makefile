@@ -80,9 +80,9 @@ e2e: real-nodes testbed-real ## Run all tests on real nodes, also long ones. ONL
 	$(CARGO_TEST) --test e2e -- $(ONLY)
 
 upgrade: export TESTBED_REAL = 1
-upgrade: real-nodes $(if $(FROM),testbed-real) ## Upgrade the operator from FROM=COMMIT to this version under a running database
+upgrade: real-nodes $(if $(FROM),testbed-real) ## Upgrade the operator from FROM=COMMIT to this version under a running database. ONLY=elections runs those scenarios on COMMIT instead
 	@[ -n "$(FROM)" ] || { echo "name the commit to upgrade from: make upgrade FROM=COMMIT" >&2; exit 1; }
-	tests/e2e/upgrade.sh $(FROM)
+	tests/e2e/upgrade.sh $(FROM) $(ONLY)
 
 soak: ## Repeat a scenario of the tests for a long time: ONLY=anything, differential, memory, roundtrip or world, or one on a real node, such as ONLY=bringup
 	$(MAKE) $(if $(filter anything differential memory roundtrip world,$(ONLY)),soak-$(ONLY),soak-node)

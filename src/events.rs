@@ -140,7 +140,13 @@ impl Events {
     /// Publishes a normal Event that is not merged with later ones. So nothing is kept of it, which would take 4 KB for
     /// each of many new clusters.
     pub async fn once(&self, about: &ObjectReference, reason: EventReason, note: String) {
-        Self::new(self.client.clone()).normal(about, reason, note).await;
+        self.apart().normal(about, reason, note).await;
+    }
+
+    /// A publisher whose Events are not merged with earlier ones.
+    #[must_use]
+    pub fn apart(&self) -> Self {
+        Self::new(self.client.clone())
     }
 
     /// Publishes a normal Event.

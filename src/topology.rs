@@ -34,6 +34,7 @@ mod tenant;
 mod term;
 #[cfg(test)]
 pub(crate) mod testing;
+mod votes;
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

@@ -8,6 +8,7 @@ mod scram;
 
 pub use plan::{ACCESS, FoundRole, MONITOR, Membership, ROLES, RolePlan, WantedRole, plan, set_password};
 pub use protection::{
-    HAS_REPLAYED, POOLER, SEARCH_PATH, pooler_password, pooler_role, protection, settings_of_superuser,
+    ARCHIVE_VOTES, HAS_REPLAYED, IS_NEW_COPY, POOLER, SEARCH_PATH, STILL_REPLAYING, pooler_password,
+    pooler_role, protection, settings_of_superuser,
 };
 pub use scram::{is_hash, is_verifier_of, secret_digest};

@@ -45,12 +45,20 @@ pub enum Refusal {
 
 /// True if the recruited voters can acknowledge commits, and the others cannot.
 pub fn can_elect(cohort: &[Voter], policy: DurabilityPolicy) -> bool {
-    let is_quorum = |recruited: bool| {
-        let voters = cohort.iter().filter(|voter| voter.recruited.is_some() == recruited);
-        let cells: Vec<&String> = voters.map(|voter| &voter.cell).collect();
-        policy.is_met_by(cells.len(), cells.iter().collect::<BTreeSet<_>>().len())
-    };
-    is_quorum(true) && !is_quorum(false)
+    is_quorum(cohort, policy, |voter| voter.recruited.is_some())
+        && !is_quorum(cohort, policy, |voter| voter.recruited.is_none())
+}
+
+/// True if an absent voter may have the last copy of a commit, because the pods `emptied` have lost their data since.
+pub fn needs_absent_voter(cohort: &[Voter], policy: DurabilityPolicy, emptied: &[&str]) -> bool {
+    let is_emptied = |voter: &Voter| emptied.contains(&voter.pod.as_str());
+    cohort.iter().any(|voter| voter.recruited.is_none() && !is_emptied(voter))
+        && is_quorum(cohort, policy, |voter| voter.recruited.is_none() || is_emptied(voter))
+}
+
+fn is_quorum(cohort: &[Voter], policy: DurabilityPolicy, counts: impl Fn(&Voter) -> bool) -> bool {
+    let cells: Vec<&String> = cohort.iter().filter(|voter| counts(voter)).map(|voter| &voter.cell).collect();
+    policy.is_met_by(cells.len(), cells.iter().collect::<BTreeSet<_>>().len())
 }
 
 /// The voter that may become the primary: the wanted one if nobody is ahead of it. `rule` is the one that names the

@@ -25,8 +25,11 @@ PROMISE=../consensus_term.json
 
 # This file has the seconds that the repository gets for a segment, if it has been too slow for the usual ones.
 PATIENCE=../archive-patience
-# This file has the time of the last timeout. After one, the repository is left alone for a round of PostgreSQL's attempts.
+# This file has the time of the last timeout or error. After one, the repository is left alone for a round of PostgreSQL's attempts.
 TIMEOUT=../archive-timeout
+
+# This file has the time at which the data was copied from a backup. The instance votes only once it has later WAL.
+COPIED=../copied
 
 # Bytes of a segment.
 SIZE=16777216
@@ -138,7 +141,7 @@ time_limit() {
 
 fetch() {
     seconds=$(time_limit "$1") code=0
-    [ "$seconds" = 0 ] || ! is_newer "$TIMEOUT" 7 || leave_out "$1" "the repository has just been too slow"
+    [ "$seconds" = 0 ] || ! is_newer "$TIMEOUT" 7 || leave_out "$1" "the repository has just failed"
     timeout --foreground -s KILL "$seconds" \
         pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-get "$1" "$2" || code=$?
     case $seconds/$code/$1 in
@@ -150,6 +153,8 @@ fetch() {
         leave_out "$1" "the repository has not delivered it in $seconds s"
         ;;
     */0/????????????????????????) [ "$seconds" = 3 ] || touch "$PATIENCE" || : ;;
+    */[01]/*) ;;
+    *) touch "$TIMEOUT" || : ;;
     esac
     return "$code"
 }
@@ -180,6 +185,11 @@ fetch_until() {
     truncate -s "$SIZE" "$2"
 }
 
+if [ -f backup_label ] && ! is_rewound; then
+    touch "$COPIED"
+    sync "$COPIED"
+fi
+
 is_member=
 if has_promised && ! is_restoring; then is_member=yes; fi
 
@@ -187,6 +197,10 @@ case $1 in
 *.history)
     if [ -n "$is_member" ] || is_rewound; then
         is_about_to_lead || leave_out "$1" "a member of the cohort follows its primary only"
+        fetch "$1" "$2"
+        # PostgreSQL keeps no history of a timeline that it skips. But standbys ask for each, and cannot stream without it.
+        [ -e "pg_wal/$1" ] || { cp "$2" "$2.kept" && sync "$2.kept" && mv "$2.kept" "pg_wal/$1"; } || :
+        exit
     fi
     ;;
 # Segments are named by timeline, and by both halves of their number.

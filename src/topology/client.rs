@@ -10,6 +10,7 @@ use async_trait::async_trait;
 use futures::future::{BoxFuture, join_all};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, Truth};
+use multigres_planner::roles::Failure;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -58,6 +59,15 @@ async fn observe_roles(global: &Access, shard: &MultiShardSpec) -> Roles {
 /// Asks every cell for its registered poolers of the shard, and these for their status. Also returns the names of
 /// cells and poolers that did not answer. Cells without a pool are included, because they may still have the primary.
 async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> (Vec<ObservedPooler>, Vec<String>) {
+    observe_without(global, shard, None).await
+}
+
+/// Like that, but does not wait again for a pod that has just been unreachable.
+async fn observe_without(
+    global: &Access,
+    shard: &MultiShardSpec,
+    lost: Option<&str>,
+) -> (Vec<ObservedPooler>, Vec<String>) {
     let cells = match global.all_cells().await {
         Ok(cells) => cells,
         Err(error) => {
@@ -78,7 +88,7 @@ async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> (Vec<Observ
     }
     let has_own_role = shard.pods.has(Feature::PoolerRole);
     let poolers =
-        join_all(registered.into_iter().map(|pooler| ask(pooler.with_own_role(has_own_role)))).await;
+        join_all(registered.into_iter().map(|pooler| ask(pooler.with_own_role(has_own_role), lost))).await;
     let is_vacant = vacancy(&poolers, shard.durability_policy).is_some();
     (join_all(poolers.into_iter().map(|observed| ask_further(observed, is_vacant))).await, unseen)
 }
@@ -97,7 +107,10 @@ async fn ask_further(observed: ObservedPooler, is_vacant: bool) -> ObservedPoole
 }
 
 /// Asks a pooler for its status. If it does not answer, or cannot log in to PostgreSQL, looks for the reason.
-async fn ask(pooler: Registered<MultiPooler>) -> ObservedPooler {
+async fn ask(pooler: Registered<MultiPooler>, lost: Option<&str>) -> ObservedPooler {
+    if lost == Some(pooler.pod()) {
+        return ObservedPooler::new(pooler, None).unreachable(true);
+    }
     let (answer, is_of_other_version) = poolers::status(&pooler).await;
     if let Err(error) = &answer {
         tracing::debug!(%error, pod = pooler.pod(), "its status is not known");
@@ -353,7 +366,13 @@ impl Topology for Client {
         clients: &dyn DirectClients,
     ) -> Result<Option<String>, String> {
         let began = Instant::now();
-        let (poolers, unseen) = observe_poolers(global, shard).await;
+        // The standbys tell if it has returned.
+        let lost = order
+            .vacancy
+            .as_ref()
+            .filter(|vacancy| vacancy.failure == Failure::Unreachable && vacancy.is_confirmed);
+        let (poolers, unseen) =
+            observe_without(global, shard, lost.map(|vacancy| vacancy.primary.as_str())).await;
         // The orchestrators leave an election alone for 4 s from this time.
         let order = &ElectionOrder { at: order.at + began.elapsed(), ..order.clone() };
         Box::pin(elect(&poolers, unseen.is_empty(), order, shard.durability_policy, clients)).await

@@ -4,21 +4,21 @@
 
 use std::time::Duration;
 
-use futures::future::join_all;
 use k8s_openapi::jiff;
 use multigres_crds::v1alpha1::DurabilityPolicy;
 use multigres_planner::roles::Vacancy;
-use multigres_planner::succession::{Position, Voter, confirm, lsn, successor};
+use multigres_planner::succession::{Voter, confirm, successor};
 use tokio::time::timeout;
 
 use super::cohort::CohortLeader;
 use super::handover::DirectClients;
-use super::proto::multigres::{Id, ShardRule};
-use super::roles::{ObservedPooler, ballots, half_promoted, newest_rule, vacancy, with_third_voter};
-use super::term::{DEMOTION, Term, tell, voter};
+use super::proto::multigres::ShardRule;
+use super::roles::{ObservedPooler, half_promoted, newest_rule, vacancy, with_third_voter};
+use super::term::{Term, tell};
+use super::votes::Electorate;
 
-/// Longest time for which an election waits for the readers, which the operator otherwise tells later.
-const READERS: Duration = Duration::from_secs(3);
+/// Longest time for which an election waits for the instances without a vote, which the operator otherwise tells later.
+const OTHERS: Duration = Duration::from_secs(3);
 
 /// An election to hold.
 #[derive(Clone, Debug)]
@@ -45,33 +45,30 @@ pub async fn elect(
     if whole != *rule && !are_all {
         return Err("the cohort has only two members, and the topology of a cell does not answer".to_owned());
     }
-    let rule = &whole;
-    let ballots = ballots(poolers, rule);
-    let any_voter = ballots.iter().find_map(|(id, observed)| observed.map(|_| (*id).clone()));
-    let term = Term::after(rule, poolers, order.at).ahead_of_orchestrators(any_voter);
+    let mut electorate = Electorate::of(poolers, &whole, rule, policy).await;
     tracing::info!("election: recruiting");
-    let votes: Vec<_> = ballots.iter().map(|(id, observed)| vote(&term, id, *observed)).collect();
-    let cohort = join_all(votes).await;
-    let chosen = match order.vacancy {
-        Some(_) => successor(&cohort, term.outgoing(), policy, &order.to).map(|chosen| &chosen.pod),
-        None => confirm(&cohort, term.outgoing(), policy, &order.to).map(|()| &order.to),
+    let term = Term::after(&whole, poolers, order.at);
+    let outgoing = term.outgoing();
+    let winner = |cohort: &[Voter]| match order.vacancy {
+        Some(_) => successor(cohort, outgoing, policy, &order.to).map(|chosen| chosen.pod.clone()),
+        None => confirm(cohort, outgoing, policy, &order.to).map(|()| order.to.clone()),
     };
-    let chosen = chosen.map_err(|refusal| refusal.to_string())?;
+    let term = electorate.recruit(term, order.at, |cohort| winner(cohort).is_ok()).await?;
+    let chosen =
+        &winner(&electorate.voters()).map_err(|refusal| format!("{refusal}{}", electorate.refusals()))?;
 
     tracing::info!(pod = chosen, "election: promoting");
-    let recruited = ballots.iter().zip(&cohort).filter(|(_, voter)| voter.recruited.is_some());
-    let recruited: Vec<_> =
-        recruited.filter_map(|((_, observed), _)| observed.map(ObservedPooler::record)).collect();
+    let recruited = electorate.poolers(true);
     let primary = recruited.iter().find(|pooler| pooler.pod() == chosen).ok_or("it is not registered")?;
     let next = CohortLeader { pooler: primary, rule: &term.rule_of(primary) };
-    let readers: Vec<_> =
-        poolers.iter().map(ObservedPooler::record).filter(|pooler| pooler.is_reader()).collect();
+    let mut others = electorate.poolers(false);
+    others.extend(poolers.iter().map(ObservedPooler::record).filter(|pooler| pooler.is_reader()));
     let serves = async {
         term.promote(next, &recruited, policy).await?;
         clients.lead_to(Some(chosen)).await;
         Ok(Some(chosen.clone()))
     };
-    tokio::join!(serves, tell(next, &recruited), timeout(READERS, tell(next, &readers))).0
+    tokio::join!(serves, tell(next, &recruited), timeout(OTHERS, tell(next, &others))).0
 }
 
 /// The rule that the election ends, if it is still needed.
@@ -88,19 +85,4 @@ fn outgoing_rule<'a>(
         && (now.rival.is_none() || decided.rival.is_some())
         && now.is_confirmed >= decided.is_confirmed;
     newest_rule(poolers).filter(|_| is_same)
-}
-
-async fn vote(term: &Term, id: &Id, observed: Option<&ObservedPooler>) -> Voter {
-    let Some(observed) = observed else {
-        return Voter { pod: String::new(), cell: id.cell.clone(), recruited: None };
-    };
-    let pooler = observed.record();
-    // After the clean shutdown of a demotion, nothing is left to replay.
-    let position = if observed.is_demoted_by_vote() {
-        let replayed = lsn(observed.replayed()).unwrap_or_default();
-        term.recruit(pooler, DEMOTION).await.ok().map(|at| Position { lsn: at.lsn.max(replayed), ..at })
-    } else {
-        term.vote(pooler).await
-    };
-    voter(pooler, position)
 }

@@ -133,14 +133,14 @@ impl<'a> Handover<'a> {
 
         tracing::info!("handover: recruiting the standbys");
         let recruits =
-            self.standbys.iter().map(async |standby| voter(standby, self.term.vote(standby).await));
+            self.standbys.iter().map(async |standby| voter(standby, self.term.await_vote(standby).await));
         let mut cohort = join_all(recruits).await;
         let agree = cohort.iter().all(|voter| voter.recruited == cohort[0].recruited);
-        cohort.push(voter(self.leader.pooler, None));
+        cohort.push(voter(self.leader.pooler, Err("it is being demoted".to_owned())));
         let needs_primary = !agree || successor(&cohort, rule, policy, &self.order.to).is_err();
         if needs_primary {
             cohort.pop();
-            cohort.push(voter(self.leader.pooler, demotion.clone().await.ok()));
+            cohort.push(voter(self.leader.pooler, demotion.clone().await));
         }
         let chosen =
             successor(&cohort, rule, policy, &self.order.to).map_err(|refusal| refusal.to_string())?;

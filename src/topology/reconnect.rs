@@ -53,5 +53,6 @@ pub async fn gateways(global: &Access, id: &Id) -> Result<(), Error> {
     if let Some(found) = records.get(&record).await? {
         records.put_if(&record, found.value, found.mod_revision).await?;
     }
+    tracing::info!(pooler = id.name, "the gateways connect to a pooler again");
     Ok(())
 }

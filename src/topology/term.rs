@@ -6,9 +6,9 @@ use std::time::Duration;
 use futures::future::join_all;
 use k8s_openapi::jiff;
 use multigres_crds::v1alpha1::DurabilityPolicy;
-use multigres_planner::logins::HAS_REPLAYED;
+use multigres_planner::logins::{HAS_REPLAYED, STILL_REPLAYING};
 use multigres_planner::succession::{Position, Voter, lsn};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::cohort::CohortLeader;
 use super::poolers::unless_lost;
@@ -64,10 +64,7 @@ impl Term {
         let revocation = TermRevocation {
             revoked_below_term: term + 1,
             accepted_coordinator_id: Some(operator),
-            coordinator_initiated_at: Some(Timestamp {
-                seconds: at.as_second(),
-                nanos: at.subsec_nanosecond(),
-            }),
+            coordinator_initiated_at: Some(timestamp(at)),
             outgoing_rule: rule.rule_number,
         };
         Self { outgoing: rule.clone(), revocation, postdated: None }
@@ -75,8 +72,9 @@ impl Term {
 
     /// Keeps orchestrators from competing, which try again each second once their turn has come. Until they see this term,
     /// theirs are lower. Then they wait while any promise is recent, so that of one `voter` is dated later than the others.
-    pub fn ahead_of_orchestrators(mut self, voter: Option<Id>) -> Self {
+    pub fn ahead_of_orchestrators(mut self, voter: Option<Id>, now: jiff::Timestamp) -> Self {
         self.revocation.revoked_below_term += LEAD;
+        self.revocation.coordinator_initiated_at = Some(timestamp(now));
         Self { postdated: voter, ..self }
     }
 
@@ -109,7 +107,7 @@ impl Term {
 
     /// Recruits a standby, and returns the true end of its WAL. A pooler without a role of its own reports less after a
     /// restart, or while the replay stalls.
-    pub async fn vote(&self, standby: &Pooler) -> Option<Position> {
+    pub async fn vote(&self, standby: &Pooler) -> Result<Position, String> {
         let vote = async {
             self.recruit(standby, RECRUITMENT).await?;
             loop {
@@ -119,10 +117,19 @@ impl Term {
                 sleep(POLL).await;
             }
         };
-        let vote = timeout(RECRUITMENT, vote)
-            .await
-            .unwrap_or_else(|_| Err("it has not replayed its WAL".to_owned()));
-        vote.inspect_err(|error| tracing::warn!(error, pod = standby.pod(), "a standby has not voted")).ok()
+        timeout(RECRUITMENT, vote).await.unwrap_or_else(|_| Err(STILL_REPLAYING.to_owned()))
+    }
+
+    /// Like that, but asks again while the standby replays its WAL.
+    pub async fn await_vote(&self, standby: &Pooler) -> Result<Position, String> {
+        let began = Instant::now();
+        loop {
+            let vote = self.vote(standby).await;
+            if !is_replaying(&vote) || began.elapsed() > RECRUITMENT {
+                return vote;
+            }
+            sleep(POLL).await;
+        }
     }
 
     /// The first rule of the term. It keeps the cohort and the durability policy.
@@ -169,8 +176,19 @@ impl Term {
     }
 }
 
+fn timestamp(time: jiff::Timestamp) -> Timestamp {
+    Timestamp { seconds: time.as_second(), nanos: time.subsec_nanosecond() }
+}
+
+/// True if a standby has refused its vote only because it still has WAL to replay.
+pub fn is_replaying(vote: &Result<Position, String>) -> bool {
+    vote.as_ref().is_err_and(|error| error.contains(STILL_REPLAYING))
+}
+
 /// A member of the cohort, for the choice of the successor.
-pub fn voter(pooler: &Pooler, recruited: Option<Position>) -> Voter {
+pub fn voter(pooler: &Pooler, vote: Result<Position, String>) -> Voter {
+    let recruited =
+        vote.inspect_err(|error| tracing::debug!(error, pod = pooler.pod(), "it has not voted")).ok();
     Voter { pod: pooler.pod().to_owned(), cell: pooler.id.clone().unwrap_or_default().cell, recruited }
 }
 

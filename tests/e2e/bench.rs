@@ -254,8 +254,9 @@ pub fn two_cells() -> Manifest {
     let claim = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}";
     let limited =
         "{accessModes: [ReadWriteOnce], storageClassName: limited, resources: {requests: {storage: 1000Mi}}}";
-    // An earlier build does not know the field.
-    let stays = if crate::earlier_build().is_some() { "" } else { STAYS };
+    let lacks_field =
+        |build: PathBuf| output(&build, &["crds"]).is_ok_and(|crds| !crds.contains("afterSeconds"));
+    let stays = if earlier_build().is_some_and(lacks_field) { "" } else { STAYS };
     Manifest {
         file: "two-cells.yaml",
         namespace: "multigres",

@@ -66,7 +66,8 @@ impl Runner {
         let mut shared = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
         let began = Instant::now();
         let mut result = self.attempt(scenario, &mut shared)?;
-        if !soak::is_wanted() && result.as_ref().is_err_and(is_timeout) {
+        let is_of_earlier_build = earlier_build().is_some() && !scenario.name.starts_with("upgrade::");
+        if !soak::is_wanted() && !is_of_earlier_build && result.as_ref().is_err_and(is_timeout) {
             // On a busy machine, any step can exceed its time limit. A soak run counts such failures.
             eprintln!("retrying on a new cluster after a timeout: {}", scenario.name);
             self.retries.fetch_add(1, Ordering::Relaxed);
@@ -164,10 +165,11 @@ fn main() -> ExitCode {
         retries: AtomicUsize::new(0),
     });
     let is_due = |scenario: &&Scenario| {
-        // An upgrade needs an earlier build, and has a report of its own.
+        // An upgrade needs an earlier build. Other scenarios run on that only if they are named.
         let is_upgrade = scenario.name.starts_with("upgrade::");
+        let fits_build = if earlier_build().is_some() { is_upgrade || !only.is_empty() } else { !is_upgrade };
         let is_selected = only.split(',').any(|text| scenario.name.contains(text));
-        is_selected && is_upgrade == earlier_build().is_some() && (scenario.soaks || !soak::is_wanted())
+        is_selected && fits_build && (scenario.soaks || !soak::is_wanted())
     };
     let trials = SCENARIOS.iter().filter(is_due).map(|scenario| {
         let runner = Arc::clone(&runner);

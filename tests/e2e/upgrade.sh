@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
-# Builds the operator of an earlier commit, and has the end-to-end tests upgrade it: upgrade.sh COMMIT
+# Builds the operator of an earlier commit, and has the end-to-end tests upgrade it: upgrade.sh COMMIT [ONLY]
+#
+# With ONLY, those scenarios run on the earlier build instead.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -16,4 +18,4 @@ if [[ ! -x $earlier ]]; then
     (cd "$sources" && CARGO_TARGET_DIR=$directory/target cargo build --locked --package multigres-operator --bin multigres-operator)
     cp "$directory/target/debug/multigres-operator" "$earlier"
 fi
-UPGRADE_FROM=$earlier cargo test --workspace --features multigres-operator/otlp --test e2e
+UPGRADE_FROM=$earlier cargo test --workspace --features multigres-operator/otlp --test e2e -- "${@:2}"

@@ -15,6 +15,14 @@ pub const SEARCH_PATH: &str = "pg_catalog, pg_temp";
 pub const POOLER: &str = "multigres_pooler";
 /// A query that tells if a standby without a primary has replayed all of its WAL.
 pub const HAS_REPLAYED: &str = include_str!("has_replayed.sql");
+/// Words with which a standby refuses its vote until then.
+pub const STILL_REPLAYING: &str = "it has not replayed its WAL";
+/// A query that tells if a standby was copied from a backup, and has not caught up since.
+pub const IS_NEW_COPY: &str = include_str!("is_new_copy.sql");
+/// Archives the corrections of the votes if they are new, so that each copy of a backup has them.
+pub const ARCHIVE_VOTES: &str = "select pg_catalog.pg_switch_wal() from pg_catalog.pg_proc \
+     where pronamespace = pg_catalog.to_regnamespace('multigres') and proname = 'pg_last_wal_replay_lsn' \
+     and pg_catalog.age(xmin) between 0 and 100";
 
 /// Settings that the superuser does not take from its database, and their values unless they are parameters of the shard.
 const SETTINGS: [(&str, &str); 14] = [
@@ -77,7 +85,8 @@ pub fn pooler_password() -> String {
 
 /// Statements that correct the votes of standbys. They need the schema that the poolers create.
 fn votes() -> String {
-    block(&include_str!("votes.sql").replace(":has_replayed", HAS_REPLAYED))
+    let votes = include_str!("votes.sql").replace(":still_replaying", STILL_REPLAYING);
+    block(&votes.replace(":has_replayed", HAS_REPLAYED).replace(":is_new_copy", IS_NEW_COPY))
 }
 
 fn block(code: &str) -> String {

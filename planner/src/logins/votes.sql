@@ -8,13 +8,26 @@ begin
     ('pg_last_wal_receive_lsn', $body$begin
       return greatest(pg_catalog.pg_last_wal_receive_lsn(), pg_catalog.pg_last_wal_replay_lsn());
     end$body$),
-    -- Before a vote, a pooler repeats this query until it gets three equal answers, which a stalled replay would give too.
-    -- The standby would then vote with an outdated rule. A new shard has no commits to lose.
+    -- Before a vote, a pooler repeats this query until it gets three equal answers or an error.
     ('pg_last_wal_replay_lsn', $body$begin
-      if pg_catalog.current_query() = 'SELECT pg_last_wal_replay_lsn(), pg_is_wal_replay_paused()' then
-        if exists (select from multigres.current_rule where coordinator_term > 0) and not (:has_replayed) then
-          return '0/0'::pg_catalog.pg_lsn + pg_catalog.floor(extract(epoch from pg_catalog.clock_timestamp()) * 1000);
+      if pg_catalog.current_query() is distinct from 'SELECT pg_last_wal_replay_lsn(), pg_is_wal_replay_paused()' then
+        null;
+      elsif not exists (select from multigres.current_rule where coordinator_term > 0) then
+        -- A new shard has no commits to lose.
+        null;
+      elsif (:is_new_copy) and not exists (
+        select from pg_catalog.pg_stat_file('../may-vote', true) where size > 0 and pg_catalog.now() - modification < '10 s'
+      ) then
+        raise 'a new copy votes only if the operator asks it to';
+      elsif not (:has_replayed) then
+        -- A stalled replay would give equal answers, and a vote with an outdated rule. A long wait would let the elections
+        -- of several orchestrators overlap. The pooler has reloaded the configuration to end its stream.
+        if pg_catalog.now() - pg_catalog.pg_conf_load_time() > '0.5 s' and not exists (
+          select from pg_catalog.pg_stat_activity where wait_event in ('RecoveryRetrieveRetryInterval', 'RestoreCommand')
+        ) then
+          raise ':still_replaying';
         end if;
+        return '0/0'::pg_catalog.pg_lsn + pg_catalog.floor(extract(epoch from pg_catalog.clock_timestamp()) * 1000);
       end if;
       return pg_catalog.pg_last_wal_replay_lsn();
     end$body$)

@@ -65,7 +65,7 @@ impl ShardMemory {
 
     /// True if a volume is about to be deleted, so that the next observation must look for a complete backup.
     pub fn needs_backup(&self, now: Moment) -> bool {
-        self.losses.is_recreation_due(now)
+        self.losses.is_recreation_due(now) || self.losses.unmended.is_some()
     }
 
     /// Remembers an observation, and adds the ends of pods that it does not show yet.

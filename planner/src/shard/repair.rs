@@ -44,6 +44,8 @@ pub(super) struct Losses {
     /// By the uid of the pod.
     absences: BTreeMap<String, Absence>,
     candidate: Option<Candidate>,
+    /// The pod whose volume would be deleted if the user allowed it.
+    pub(super) unmended: Option<String>,
     /// The recent restarts, by the name of the pod.
     restarted: BTreeMap<String, Moment>,
 }
@@ -199,6 +201,7 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
         now.since(*at) < if has_helped { LOST_AFTER } else { RESTART_AGAIN }
     });
     let confirmed = losses.beyond_rewind(shard).filter(|_| shard.may_recreate).map(|pod| pod.uid.clone());
+    losses.unmended = losses.beyond_rewind(shard).filter(|_| !shard.may_recreate).map(|pod| pod.name.clone());
     let known = losses.candidate.take();
     losses.candidate = match confirmed {
         Some(uid) => {
@@ -211,12 +214,10 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
 
 /// The instance that needs a new volume, if the user does not let the operator delete the old one.
 pub(super) fn left_to_a_person(shard: &ShardState, memory: &ShardMemory) -> Option<String> {
-    let can_be_copied = !(shard.backups.is_urgent || shard.backups.is_moving || shard.backups.is_misled);
-    memory
-        .losses
-        .beyond_rewind(shard)
-        .filter(|_| can_be_copied && !shard.may_recreate)
-        .map(|pod| pod.name.clone())
+    let backups = &shard.backups;
+    let can_be_copied =
+        backups.restorable == Some(Ok(())) && !(backups.is_urgent || backups.is_moving || backups.is_misled);
+    memory.losses.unmended.clone().filter(|_| can_be_copied)
 }
 
 /// Proposes to restart a deadlocked pooler. A handover or a rewind may be waiting for it.

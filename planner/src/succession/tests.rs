@@ -161,6 +161,19 @@ proptest! {
             cohort.take(step);
         }
     }
+
+    #[test]
+    fn an_election_waits_exactly_if_the_last_copy_of_a_commit_can_be_absent(
+        members in proptest::collection::vec((0..3_u8, select(&["votes", "absent", "emptied"][..])), 2..=5),
+        policy in select(&[DurabilityPolicy::AtLeast2, DurabilityPolicy::MultiCellAtLeast2]),
+    ) {
+        let cohort = voters(members.iter().map(|&(cell, state)| (cell, (state == "votes").then(Position::default))));
+        let all = || cohort.iter().zip(members.iter().map(|member| member.1));
+        let emptied: Vec<_> = all().filter(|one| one.1 == "emptied").map(|one| one.0.pod.as_str()).collect();
+        let can_commit = |a: &Voter, b: &Voter| a != b && policy.is_met_by(2, 1 + usize::from(a.cell != b.cell));
+        let can_lose = all().any(|a| all().any(|b| a.1 == "absent" && b.1 != "votes" && can_commit(a.0, b.0)));
+        prop_assert_eq!(needs_absent_voter(&cohort, policy, &emptied), can_lose);
+    }
 }
 
 #[test]

@@ -15,7 +15,7 @@ use super::task::{Running, Task};
 use crate::build::ports::POOLER_GRPC;
 use crate::controllers::child::topology;
 use crate::controllers::context::Context;
-use crate::events::EventReason;
+use crate::events::{EventReason, Events};
 use crate::metrics::ShardFacts;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -30,6 +30,8 @@ pub struct Primary {
     probe: Option<(SocketAddr, AbortOnDropHandle<()>)>,
     /// The last term whose failover was announced.
     announced: Option<i64>,
+    /// The reason for which the last election has failed, and its publisher. A merged Event would keep an earlier reason.
+    failure: Option<(String, Events)>,
 }
 
 impl Primary {
@@ -100,7 +102,11 @@ pub async fn elect(
         if let Err(why) = result {
             let note = format!("No primary was elected: {why}. The operator tries again");
             tracing::warn!(note, "an election failed");
-            cx.events.warning(&shard.object_ref(&()), EventReason::ElectionFailed, note).await;
+            let events = cx.shards.with(shard, |known| {
+                known.primary.failure.take_if(|(last, _)| *last != why);
+                known.primary.failure.get_or_insert_with(|| (why, cx.events.apart())).1.clone()
+            });
+            events.warning(&shard.object_ref(&()), EventReason::ElectionFailed, note).await;
         }
     });
     announce(shard, cx, vacancy, to).await;

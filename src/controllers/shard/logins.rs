@@ -16,8 +16,11 @@ use k8s_openapi::ByteString;
 use kube::Resource;
 use multigres_crds::defaults;
 use multigres_crds::kind::StoredObject;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, Truth};
-use multigres_planner::logins::{FoundRole, MONITOR, ROLES, RolePlan, WantedRole, is_hash, plan, protection};
+use multigres_planner::logins::{
+    ARCHIVE_VOTES, FoundRole, MONITOR, ROLES, RolePlan, WantedRole, is_hash, plan, protection,
+};
 use multigres_planner::password::StoredPassword;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
@@ -126,6 +129,10 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         Ok(plan) => plan,
         Err(trouble) => return LoginReport { roles: None, troubles: [troubles, vec![trouble]].concat() },
     };
+    if shard.spec.pods.has(Feature::PoolerRole) {
+        // After a failure, `archive_timeout` does this.
+        drop(topology::execute(shard, cx, ARCHIVE_VOTES.to_owned()).await);
+    }
     wanted.retain(|wanted| !plan.refused.iter().any(|refused| refused == wanted.name));
     let unwritten = write_secrets(shard, cx, record, &mut wanted).await;
     let is_right = plan == RolePlan::default() && unwritten.is_empty();

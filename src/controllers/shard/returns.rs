@@ -72,10 +72,7 @@ pub async fn announce(shard: &MultiShard, cx: &Context, roles: &Roles) {
     for pod in due.iter().filter(|_| !shard.spec.paused) {
         let Ok(global) = topology::of_shard(shard, cx).await else { return };
         match cx.topology.reconnect_gateways(&global, &(&roles.members[pod].id).into()).await {
-            Ok(()) => {
-                cx.shards.with(shard, |known| known.lost.note(pod, roles.members[pod].is_lost));
-                tracing::info!(pod, "the gateways connect to a pooler again");
-            }
+            Ok(()) => cx.shards.with(shard, |known| known.lost.note(pod, roles.members[pod].is_lost)),
             Err(error) => tracing::warn!(%error, pod, "the gateways were not told to connect again"),
         }
     }

@@ -69,8 +69,8 @@ pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<V
         recruited: observed.and_then(ObservedPooler::position),
     };
     let can_elect = can_elect(&ballots.iter().map(voter).collect::<Vec<_>>(), policy)
-        // If all are fresh copies of a backup, they may still be replaying the archive, which a vote would end.
-        && voters().any(ObservedPooler::has_followed)
+        // A vote ends the replay of the archive, and new copies of older revisions may not tell that they are such.
+        && voters().any(|voter| voter.has_followed() || voter.record.has_own_role)
         && !poolers.iter().any(ObservedPooler::is_being_promoted)
         && !half_promoted(poolers).is_some_and(ObservedPooler::can_vote);
     let is_unheard = voters().all(|voter| voter.is_quiet || !voter.streams());

@@ -1,6 +1,7 @@
 //! Several faults at once. No election loses an acknowledged write, and none waits for a person.
 
 mod combined;
+mod copies;
 mod faults;
 mod superuser;
 
@@ -8,11 +9,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use kube::ResourceExt;
+use serde_json::json;
 use tokio::time::sleep;
 
 pub use combined::combined_faults_lose_no_write;
+pub use copies::{a_new_copy_hides_no_write, the_last_volume_wins};
 pub use superuser::{NAMESPACE, an_updated_cluster_gets_the_superuser, poolers_have_their_own_superuser};
 
+use super::backups;
 use super::failover::{another_primary, without_pod};
 use super::handover::request;
 use crate::bench::{Bench, operator_addresses};
@@ -22,8 +26,8 @@ use crate::history::Clients;
 use crate::patients::Patients;
 use crate::report::Report;
 use faults::Step::{
-    Crash, Down, HandOver, HangRepository, Lag, Pause, RestartOrchestrators, Resume, Silence, Stall, Unpause,
-    Up, Wait, Writes,
+    Crash, Down, HandOver, HangRepository, Lag, Pause, RestartOrchestrators, Resume, Silence, Stall, Up,
+    Wait, Writes,
 };
 use faults::Voter::{First, Primary, Second};
 use faults::{HASTY, PATIENT, Trial};
@@ -102,16 +106,20 @@ async fn hide_a_rule(trial: &Trial<'_>) -> anyhow::Result<()> {
 async fn nobody_is_elected(trial: Trial<'_>, stall: Duration) -> anyhow::Result<()> {
     write_past_the_second(&trial).await?;
     trial.run(&[Down(Primary)]).await?;
+    standbys_stay(&trial, stall).await?;
+    trial.end_after(&[Resume(First), Writes]).await
+}
+
+async fn standbys_stay(trial: &Trial<'_>, time: Duration) -> anyhow::Result<()> {
     let began = Instant::now();
-    while began.elapsed() < stall {
+    while began.elapsed() < time {
         sleep(Duration::from_secs(2)).await;
         for standby in [First, Second] {
             let leads = trial.sql(standby, "select pg_is_in_recovery()").await.is_ok_and(|row| row == "f");
-            ensure!(!leads, "{} was promoted while replay was stalled", trial.pod(standby));
+            ensure!(!leads, "{} was promoted without the newest writes", trial.pod(standby));
         }
     }
-    // By now all orchestrators try, and can depose each other's winner. Only the operator ends that.
-    trial.end_after(&[Resume(First), Unpause, Writes]).await
+    Ok(())
 }
 
 /// Lets the second standby lag, and waits for acknowledged writes that it lacks.
@@ -166,6 +174,29 @@ pub async fn a_busy_successor_takes_over(bench: &mut Bench) -> anyhow::Result<()
     let seen = cluster.settled().await?;
     ensure!(seen.primary() == Some(trial.pod(First)), "{:?} leads instead of the successor", seen.primary());
     trial.end_after(&[]).await?;
+    until_backed_up(cluster).await
+}
+
+/// A promotion that was given up has archived the history of its timeline, which restores would follow.
+pub async fn an_abandoned_timeline_is_left_behind(bench: &mut Bench) -> anyhow::Result<()> {
+    const TIMELINE: &str = "select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int";
+    const ABANDON: &str = r#"next=/data/$(printf %08X $(($1 + 1))).history
+        cat "$PGDATA/pg_wal/$(printf %08X "$1").history" >"$next"
+        printf '%s\t%s\tabandoned\n' "$1" "$(sql 'select pg_current_wal_lsn()')" >>"$next"
+        pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-push "$next""#;
+    let trial = Trial::begin(bench, "an abandoned timeline in the archive").await?;
+    let (cluster, own) = (trial.cluster, trial.sql(Primary, TIMELINE).await?);
+    let patients = Patients::start(cluster.journal.gateway()).await?;
+    trial.shell(Primary, ABANDON, &own).await?;
+    // The end of a backup makes the operator survey the repository.
+    backups::request(cluster, "beside-a-timeline", json!({"type": "incremental"})).await?;
+    another_primary(cluster, trial.pod(Primary)).await?;
+    trial.run(&[Writes]).await?;
+    patients.finish(&cluster.report, "a handover past an abandoned timeline").await?;
+    let successor = if cluster.ready().await?.primary() == Some(trial.pod(First)) { First } else { Second };
+    let now = trial.sql(successor, TIMELINE).await?;
+    trial.end_after(&[]).await?;
+    ensure!(now.parse::<u32>()? > own.parse::<u32>()? + 1, "timeline {now} follows {own}");
     until_backed_up(cluster).await
 }
 

@@ -132,6 +132,8 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(interruptions::a_drain_ends_the_wait_for_a_checkpoint, "A drain meets a slow checkpoint"),
     scenario!(interruptions::an_aborted_rewind_is_replaced_by_a_copy, "A rewind is aborted"),
     scenario!(elections::poolers_have_their_own_superuser, "The poolers have a superuser of their own"),
+    scenario!(elections::a_new_copy_hides_no_write, "Only an absent primary has the newest writes"),
+    scenario!(elections::the_last_volume_wins, "Two volumes are lost"),
     scenario!(elections::a_cut_off_operator_deposes_nobody, "Only the operator cannot reach the primary"),
     scenario!(elections::a_returning_primary_has_synchronous_standbys, "A former primary leads again"),
     scenario!(elections::a_restarted_standby_keeps_its_writes, "A standby lags, and the others crash"),
@@ -145,6 +147,7 @@ pub const SCENARIOS: &[Scenario] = &[
     ),
     scenario!(elections::a_hanging_repository_stops_no_promotion, "The repository hangs in a failover"),
     scenario!(elections::a_busy_successor_takes_over, "A long query runs on the successor"),
+    scenario!(elections::an_abandoned_timeline_is_left_behind, "The archive has an abandoned timeline"),
     scenario!(elections::kept_sessions_leave_a_silent_primary, "The primary's network dies"),
     soak!(elections::combined_faults_lose_no_write, "Random faults are combined"),
     scenario!(elections::an_updated_cluster_gets_the_superuser, "A cluster is updated to revision 7"),
@@ -310,6 +313,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(certificates::a_pair_outlives_its_certificate, "The certificate of two instances expires")
         .on(NodeOptions::default),
     scenario!(nodes::the_node_of_the_primary_dies, "A node dies, and all are drained").on(nodes::workers),
+    scenario!(nodes::the_pause_is_measured, "The pause after a node's death").on(nodes::workers),
     soak!(nodes::three_cells_survive_each_fault, "Nodes fail under the manifest for production")
         .on(nodes::with_official_image),
     soak!(nodes::one_cell_survives_each_fault, "Nodes fail under a cluster with one cell").on(nodes::workers),

@@ -3,6 +3,7 @@
 mod assigned_ids;
 mod faults;
 mod layouts;
+mod pause;
 mod table;
 mod warned;
 mod watches;
@@ -17,6 +18,7 @@ use testbed::NodeFault;
 
 pub use assigned_ids::assigned_user_ids_work;
 pub use layouts::{with_official_image, workers};
+pub use pause::the_pause_is_measured;
 pub use warned::{
     a_cell_with_most_voters_stops_writes, the_only_orchestrator_dies_with_the_primary,
     the_quick_start_depends_on_its_node,
@@ -66,7 +68,7 @@ pub async fn each_node_dies_in_turn(bench: &mut Bench) -> anyhow::Result<()> {
 /// Each round has each fault once, in its own order. Two of three faults hit the primary's worker.
 fn series() -> anyhow::Result<Vec<Blow>> {
     let mut random = StdRng::seed_from_u64(soak::first_seed().try_into()?);
-    let length = if soak::is_wanted() { soak::repeats() } else { FAULTS.len() };
+    let length = if soak::is_wanted() { soak::repeats() } else { soak::rounds(FAULTS.len()) };
     let mut series = Vec::new();
     while series.len() < length {
         let mut round = FAULTS;

@@ -276,18 +276,20 @@ fn a_short_doubt_only_delays_the_deletion_of_a_volume() {
 
 #[test]
 fn a_person_is_asked_to_delete_a_volume_only_while_that_is_safe() {
-    let cases: [(&str, Change, Option<&str>); 8] = [
+    let cases: [(&str, Change, Option<&str>); 10] = [
         ("the rewind has not helped", |_| {}, Some("a-0")),
         ("it has helped", |shard| shard.member("a-0").streaming = true, None),
         ("the operator may delete it", |shard| shard.may_recreate = true, None),
         ("nobody serves", ShardState::unlead, None),
         ("the other copy does not count", |shard| shard.member("b-0").in_cohort = false, None),
+        ("the backups were not listed", |shard| shard.backups.restorable = None, None),
+        ("none is complete", |shard| shard.backups.restorable = Some(Err(String::new())), None),
         ("a backup is needed", |shard| shard.backups.is_urgent = true, None),
         ("the backups move", |shard| shard.backups.is_moving = true, None),
         ("a restore would follow another timeline", |shard| shard.backups.is_misled = true, None),
     ];
     for (why, change, expected) in cases {
-        let mut passes = lost(|_| {});
+        let mut passes = lost(|shard| shard.backups.restorable = Some(Ok(())));
         assert_eq!(passes.during(0..119), "60: rewind a-0");
         assert_eq!(passes.at(119).beyond_repair, None);
         change(&mut passes.shard);

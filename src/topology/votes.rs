@@ -1,0 +1,179 @@
+//! Collects the votes of an election.
+
+use futures::future::join_all;
+use k8s_openapi::jiff::Timestamp;
+use multigres_crds::v1alpha1::DurabilityPolicy;
+use multigres_planner::logins::IS_NEW_COPY;
+use multigres_planner::succession::{Position, Voter, lsn, needs_absent_voter};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::proto::multigres::{Id, ShardRule};
+use super::roles::{ObservedPooler, ballots};
+use super::rpc::BOUND;
+use super::sql;
+use super::term::{DEMOTION, POLL, Pooler, RECRUITMENT, Term, is_replaying, voter};
+
+/// True if a standby waits for more WAL, and not because `restore_wal.sh` has got no answer from the repository.
+const HAS_READ_ARCHIVE: &str = "select wait_event in ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream') \
+     and coalesce(pg_catalog.now() - modification > '15 s', true) \
+     from pg_catalog.pg_stat_activity, pg_catalog.pg_stat_file('../archive-timeout', true) where backend_type = 'startup'";
+/// A new copy votes while this file is recent, and not empty. See `votes.sql`.
+const MAY_VOTE: &str = "/data/may-vote";
+
+/// The members of a cohort.
+pub struct Electorate<'a> {
+    members: Vec<Member<'a>>,
+    policy: DurabilityPolicy,
+}
+
+struct Member<'a> {
+    id: &'a Id,
+    /// None if it cannot vote.
+    observed: Option<&'a ObservedPooler>,
+    /// True for a new copy of a backup.
+    is_copy: bool,
+    /// False for a third voter that is outside of the cohort, and so has acknowledged no commit.
+    has_acknowledged: bool,
+    /// Its position. Before the first vote, that is the one in its status.
+    vote: Result<Position, String>,
+}
+
+impl<'a> Electorate<'a> {
+    /// The cohort of `whole`, which is that of `outgoing`, or has its third voter back.
+    pub async fn of(
+        poolers: &'a [ObservedPooler],
+        whole: &'a ShardRule,
+        outgoing: &ShardRule,
+        policy: DurabilityPolicy,
+    ) -> Self {
+        let members: Vec<_> = ballots(poolers, whole)
+            .into_iter()
+            .map(|(id, observed)| Member::new(id, observed, outgoing))
+            .collect();
+        Self { members: join_all(members).await, policy }
+    }
+
+    /// Recruits members for a term after this one until their votes `suffice`, and returns that term. `at` is the current time.
+    pub async fn recruit(
+        &mut self,
+        mut term: Term,
+        at: Timestamp,
+        suffice: impl Fn(&[Voter]) -> bool,
+    ) -> Result<Term, String> {
+        self.check_copies()?;
+        let began = Instant::now();
+        // While a replay is awaited, each round has a new term, so that the orchestrators always see a recent promise.
+        loop {
+            let voters = self.members.iter().filter(|member| member.observed.is_some() && !member.is_copy);
+            let last = voters.max_by_key(|member| is_replaying(&member.vote));
+            term = term.ahead_of_orchestrators(last.map(|member| member.id.clone()), at + began.elapsed());
+            let votes: Vec<_> =
+                self.members.iter_mut().map(|member| member.vote_unless_copy(&term)).collect();
+            join_all(votes).await;
+            if suffice(&self.voters()) {
+                return Ok(term);
+            }
+            if began.elapsed() > RECRUITMENT || !self.members.iter().any(|member| is_replaying(&member.vote))
+            {
+                break;
+            }
+            sleep(POLL).await;
+        }
+        self.check_copies()?;
+        // If two volumes are lost, the archive may have the last copy of a commit.
+        let needs_archive = self.emptied().len() > 1;
+        // One after the other, so that no orchestrator can elect with the copies alone.
+        for member in &mut self.members {
+            if let Some(copy) = member.observed.filter(|_| member.is_copy) {
+                member.vote = vote_of_copy(&term, copy, needs_archive).await;
+            }
+        }
+        Ok(term)
+    }
+
+    /// The reasons for which members that answer have not voted, each after a semicolon.
+    pub fn refusals(&self) -> String {
+        let refusal = |member: &Member| {
+            Some(format!("; pod {}: {}", member.observed?.record().pod(), member.vote.as_ref().err()?))
+        };
+        self.members.iter().filter_map(refusal).collect()
+    }
+
+    /// The members, for the choice of the successor.
+    pub fn voters(&self) -> Vec<Voter> {
+        let voter = |member: &Member| match member.observed {
+            Some(observed) => voter(observed.record(), member.vote.clone()),
+            None => Voter { pod: String::new(), cell: member.id.cell.clone(), recruited: None },
+        };
+        self.members.iter().map(voter).collect()
+    }
+
+    /// The poolers that have voted, or those that answer but have not.
+    pub fn poolers(&self, have_voted: bool) -> Vec<&'a Pooler> {
+        let members = self.members.iter().filter(|member| member.vote.is_ok() == have_voted);
+        members.filter_map(|member| member.observed).map(ObservedPooler::record).collect()
+    }
+
+    /// The pods that may have acknowledged commits with a former volume.
+    fn emptied(&self) -> Vec<&'a str> {
+        let members = self.members.iter().filter(|member| member.has_acknowledged && member.is_copy);
+        members.filter_map(|member| Some(member.observed?.record().pod())).collect()
+    }
+
+    /// Fails if the votes of new copies could hide a commit that an absent member still has.
+    fn check_copies(&self) -> Result<(), String> {
+        let emptied = self.emptied();
+        let Some(pod) = emptied.first().filter(|_| needs_absent_voter(&self.voters(), self.policy, &emptied))
+        else {
+            return Ok(());
+        };
+        Err(format!(
+            "pod {pod} has a new volume, so an absent voter may have the last copy of some commits. Bring that voter back, \
+             or give those commits up by removing the file /data/copied in this pod"
+        ))
+    }
+}
+
+impl<'a> Member<'a> {
+    async fn new(id: &'a Id, observed: Option<&'a ObservedPooler>, outgoing: &ShardRule) -> Self {
+        let answer = async { sql::ask(observed?.record(), IS_NEW_COPY).await.ok() }.await;
+        // The pooler of a demoted primary refuses queries. Any other might be a copy.
+        let observed = observed.filter(|observed| answer.is_some() || observed.is_demoted_by_vote());
+        let is_copy = answer.is_some_and(|answer| answer == "t");
+        let vote = observed.and_then(ObservedPooler::position).ok_or_else(|| "it does not answer".to_owned());
+        Self { id, observed, is_copy, has_acknowledged: outgoing.cohort_members.contains(id), vote }
+    }
+
+    async fn vote_unless_copy(&mut self, term: &Term) {
+        match self.observed {
+            Some(_) if self.is_copy => self.vote = Err("it is a new copy".to_owned()),
+            Some(observed) => self.vote = vote(term, observed).await,
+            None => {}
+        }
+    }
+}
+
+/// Permits one vote of a new copy. After that, it fetches no more of the archive.
+async fn vote_of_copy(term: &Term, copy: &ObservedPooler, needs_archive: bool) -> Result<Position, String> {
+    let has_read = async {
+        while needs_archive && !sql::confirms(copy.record(), HAS_READ_ARCHIVE).await {
+            sleep(POLL).await;
+        }
+    };
+    timeout(BOUND, has_read).await.map_err(|_| "it has not reached the end of the archive")?;
+    let permit = |may_vote: bool| format!("copy (select where {may_vote}) to '{MAY_VOTE}'");
+    sql::ask(copy.record(), &permit(true)).await.map_err(|error| error.to_string())?;
+    let vote = vote(term, copy).await;
+    // After a failure, the permission expires.
+    drop(sql::ask(copy.record(), &permit(false)).await);
+    vote
+}
+
+async fn vote(term: &Term, observed: &ObservedPooler) -> Result<Position, String> {
+    if !observed.is_demoted_by_vote() {
+        return term.vote(observed.record()).await;
+    }
+    // After the clean shutdown of a demotion, nothing is left to replay.
+    let replayed = lsn(observed.replayed()).unwrap_or_default();
+    term.recruit(observed.record(), DEMOTION).await.map(|at| Position { lsn: at.lsn.max(replayed), ..at })
+}
