@@ -172,9 +172,7 @@ impl<'a> Trial<'a> {
             Step::HangRepository => self.shell(Voter::First, HANG, "").await.map(drop),
             Step::ReleaseRepository(voter) => self.insist(voter, END_HANG).await,
             // The kubelet would delay each further restart of a container for longer, so the pods are replaced.
-            Step::RestartOrchestrators => {
-                cluster.show(&["delete", "pods", "--now", "-l", ORCHESTRATORS]).await.map(drop)
-            }
+            Step::RestartOrchestrators => self.replace_orchestrators().await,
             Step::Pause => pause(cluster).await,
             Step::Unpause => set_paused(cluster, "null").await,
             Step::HandOver(to) => request(cluster, self.pod(Voter::Primary), self.pod(to)).await,
@@ -184,6 +182,19 @@ impl<'a> Trial<'a> {
                 Ok(())
             }
         }
+    }
+
+    /// kubectl itself can miss a deletion, and then waits for that of the next pod with the same name.
+    async fn replace_orchestrators(&self) -> anyhow::Result<()> {
+        let uids = ["get", "pods", "-l", ORCHESTRATORS, "-o", "jsonpath={.items[*].metadata.uid}"];
+        let former = self.cluster.kubectl(&uids).await?;
+        self.cluster.show(&["delete", "pods", "--now", "--wait=false", "-l", ORCHESTRATORS]).await?;
+        patiently(|| async {
+            let now = self.cluster.kubectl(&uids).await?;
+            ensure!(!former.split(' ').any(|uid| now.contains(uid)), "an orchestrator stays");
+            Ok(())
+        })
+        .await
     }
 
     /// Waits until no request for a switchover is open.
