@@ -55,7 +55,7 @@ pub async fn record_primary(cx: &Context, shard: &MultiShard, roles: &Roles) {
     if let Some(former) = cx.shards.with(shard, |known| known.primary.replace(recorded, primary, roles.term))
     {
         let note = format!("Pod {primary} became the primary; before, it was {former}");
-        cx.events.of_pod(&shard.object_ref(&()), primary, EventReason::PrimaryChanged, note).await;
+        cx.events.apart().of_pod(&shard.object_ref(&()), primary, EventReason::PrimaryChanged, note).await;
     }
 }
 
