@@ -57,6 +57,33 @@ access_rules() {
     fi
 }
 
+# True for a primary whose pooler has a role of its own, and so needs no rule for clients.
+can_wait_for_standby() {
+    [ -n "${POOLER_ROLE:-}" ] && [ ! -f "$PGDATA/standby.signal" ] &&
+        grep -qsx "pg1-user *= *$POOLER_ROLE" "$VOLUME/pgbackrest/pgbackrest.conf" &&
+        [ -n "$(postgres -C synchronous_standby_names -D "$PGDATA")" ]
+}
+
+# A primary that starts again shows the commits that were still waiting for a standby. A client that repeats one would find
+# it done, although an election can still discard it. So only the pooler's role logs in until a standby has all WAL.
+keep_clients_out() {
+    rules=$VOLUME/pg_hba.conf
+    mv "$rules" "$rules.open"
+    { echo "# start $$" && sed "s/^\([a-z]*\)  *all  *[^ ]*/\1 all $POOLER_ROLE/" "$rules.open"; } >"$rules"
+    while grep -qxF "# start $$" "$rules"; do
+        if psql -Xw -h "$VOLUME/pg_sockets" -U "$POOLER_ROLE" -d postgres -c "do '
+            declare written pg_lsn := pg_current_wal_flush_lsn();
+            begin
+              while not exists (select from pg_stat_get_wal_senders() where sync_priority > 0 and flush_lsn >= written) loop
+                perform pg_sleep(0.05);
+              end loop;
+            end'"; then
+            mv "$rules.open" "$rules" && pg_ctl reload -D "$PGDATA"
+        fi
+        sleep 0.3
+    done </dev/null >/dev/null 2>&1 &
+}
+
 if [ "$1" = start ]; then
     if [ -e "$PGDATA.rewind" ]; then
         echo "the data is only partly rewound, so PostgreSQL must not start; wait for the rewind, or recreate the instance" >&2
@@ -87,6 +114,7 @@ if [ "$1" = start ]; then
     done
     if [ -n "${POOLER_ROLE:-}" ] || [ -f /etc/multigres/tls/tls.key ]; then
         access_rules >"$VOLUME/pg_hba.conf"
+        if can_wait_for_standby; then keep_clients_out; fi
         set -- "$@" -o "-c hba_file=$VOLUME/pg_hba.conf"
     fi
 

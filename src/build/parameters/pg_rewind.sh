@@ -116,6 +116,12 @@ if [ -n "${POOLER_ROLE:-}" ]; then
     # pgctld passes the password with which it was started.
     PGPASSWORD=$(cut -d : -f 5- "$VOLUME/pgbackrest/pgbackrest.pgpass")
     export PGPASSWORD
+    # A primary that waits for its first standby admits no other role.
+    if [ "${1-}" = --source-server ] && [ -e "$PGDATA/has_pooler_role" ]; then
+        server="$2 user=$POOLER_ROLE"
+        shift 2
+        set -- --source-server "$server" "$@"
+    fi
 fi
 [ "${1-}" != --source-server ] || check_source "$2"
 if [ "${1-}" = --source-server ] && [ "$(cat "$PGDATA/PG_VERSION")" -lt 16 ]; then

@@ -67,6 +67,15 @@ async fn restarted_standby(trial: Trial<'_>) -> anyhow::Result<()> {
     trial.end_after(&[Down(Primary), Crash(First), Writes]).await
 }
 
+/// The journal repeats a write whose commit was waiting for a standby. If it found the row, it would count as acknowledged.
+pub async fn a_restarted_primary_shows_no_lone_commit(bench: &mut Bench) -> anyhow::Result<()> {
+    const KEPT_OUT: &str = "until sql '' 2>&1 | grep -q 'no pg_hba.conf entry'; do sleep 0.5; done";
+    let trial = Trial::begin(bench, "the primary restarts without standbys").await?;
+    trial.run(&[Down(First), Down(Second), Crash(Primary)]).await?;
+    trial.shell(Primary, KEPT_OUT, "").await?;
+    trial.end_after(&[Wait(Duration::from_secs(3)), Down(Primary), Up(First), Up(Second), Writes]).await
+}
+
 pub async fn an_election_awaits_stalled_replay(bench: &mut Bench) -> anyhow::Result<()> {
     let trial = Trial::begin(bench, "replay stalls, and the primary crashes").await?;
     hide_a_rule(&trial).await?;

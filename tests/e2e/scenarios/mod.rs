@@ -138,6 +138,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(elections::a_returning_primary_has_synchronous_standbys, "A former primary leads again"),
     scenario!(elections::a_restarted_standby_keeps_its_writes, "A standby lags, and the others crash"),
     scenario!(elections::orchestrators_elect_a_restarted_standby, "Lag and crashes in a paused cluster"),
+    scenario!(elections::a_restarted_primary_shows_no_lone_commit, "The primary restarts alone"),
     scenario!(elections::an_election_awaits_stalled_replay, "Replay stalls, and the primary crashes"),
     scenario!(elections::orchestrators_await_stalled_replay, "Replay stalls in a paused cluster"),
     scenario!(elections::restarted_orchestrators_stop_no_election, "Orchestrators start without a primary"),
