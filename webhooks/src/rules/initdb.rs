@@ -1,27 +1,19 @@
 //! Rules for the encoding, the locale and the extensions of a database.
 
+mod names;
+mod settings;
+
 use multigres_crds::v1alpha1::{Extension, Initdb};
 
+use self::names::{DEFAULT_LOCALE, USUAL_LOCALES, WITHOUT_ICU, plain};
+pub(super) use self::settings::Settings;
 use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::report::{Reason, quote};
 use crate::rules::corrections::may_correct_database;
-use crate::rules::text::advice;
 use crate::rules::volumes::manages_databases;
-
-/// The encodings in which PostgreSQL can store text.
-const ENCODINGS: &str = "UTF8 SQL_ASCII EUC_CN EUC_JP EUC_JIS_2004 EUC_KR EUC_TW ISO_8859_5 ISO_8859_6 ISO_8859_7 ISO_8859_8 \
-    KOI8R KOI8U LATIN1 LATIN2 LATIN3 LATIN4 LATIN5 LATIN6 LATIN7 LATIN8 LATIN9 LATIN10 WIN866 WIN874 WIN1250 WIN1251 \
-    WIN1252 WIN1253 WIN1254 WIN1255 WIN1256 WIN1257 WIN1258";
-/// The locales of the official images of PostgreSQL, as [`plain`] writes them.
-const USUAL_LOCALES: [&str; 4] = ["c", "posix", "cutf8", "enusutf8"];
-
-/// A name without the differences that PostgreSQL and the C library ignore.
-fn plain(name: &str) -> String {
-    name.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect()
-}
 
 rule!(
     /// `initdb` names an encoding of PostgreSQL, and locales that fit it. The name of an extension is a possible name of a file.
@@ -66,31 +58,35 @@ fn check(spec: &Path<'_>, initdb: Option<&Initdb>, extensions: &[Extension], rep
             report.error(&path.field(field), Reason::Invalid, name, message);
         }
     }
-    let Some(encoding) = encoding else { return };
-    let is_utf8 = |locale: &String| plain(locale).ends_with("utf8");
-    let message = if encoding.contains(char::is_whitespace)
-        || !ENCODINGS.split(' ').any(|known| plain(known) == plain(encoding))
-    {
-        format!(
-            "{} is not an encoding of a database; {}",
-            quote(encoding),
-            advice(encoding, ENCODINGS.split(' '))
-        )
-    } else if !["utf8", "sqlascii"].contains(&plain(encoding).as_str())
-        && (locale.as_ref().is_none_or(is_utf8) || collation.as_ref().is_some_and(is_utf8))
-    {
-        format!(
-            "{} does not fit a locale for UTF-8; set locale to \"C\", or to one with this encoding",
-            quote(encoding)
-        )
-    } else {
-        return;
+    let written = encoding.as_deref().unwrap_or("UTF8");
+    let locales = [locale.as_deref().unwrap_or(DEFAULT_LOCALE), collation.as_deref().unwrap_or("C")];
+    if let Some(problem) = problem_with_encoding(written, locales, icu_locale.is_some()) {
+        report.error(
+            &path.field("encoding"),
+            Reason::Invalid,
+            written,
+            format!("{} {problem}", quote(written)),
+        );
+    }
+}
+
+fn problem_with_encoding(written: &str, locales: [&str; 2], uses_icu: bool) -> Option<String> {
+    // pgctld splits the arguments at white space.
+    let Some(encoding) = names::encoding(written).filter(|_| !written.contains(char::is_whitespace)) else {
+        // A name that is only similar would be that of another alphabet.
+        let example = quote(names::character_set(written).unwrap_or("UTF8"));
+        return Some(format!("is not an encoding of a database; use for example {example}"));
     };
-    report.error(&path.field("encoding"), Reason::Invalid, encoding, message);
+    if uses_icu && WITHOUT_ICU.contains(&encoding) {
+        return Some("does not work with ICU; use \"UTF8\", or remove icuLocale".to_owned());
+    }
+    let mut needed = locales.into_iter().filter_map(names::encoding_of);
+    let other = needed.find(|other| ![*other, "SQL_ASCII"].contains(&encoding))?.replace("UTF8", "UTF-8");
+    Some(format!("does not fit a locale for {other}; set locale to \"C\", or to one with this encoding"))
 }
 
 rule!(
-    /// `initdb` cannot change once the database may have data, since it is read only when the data is created.
+    /// `initdb` cannot change once the database may have data, since it is read only when the data is created. Its defaults may be written out.
     U22 = cluster: stays
 );
 
@@ -100,7 +96,9 @@ fn stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     };
     cx.new.each_kept_database(old, |path, database, before| {
         let (name, path) = (&database.template.name, path.field("spec.initdb"));
-        if database.template.spec.initdb != before.template.spec.initdb && old.knows(&path) && !may_correct_database(cx, name) {
+        let (was, is) = (before.template.spec.initdb.as_deref(), database.template.spec.initdb.as_deref());
+        let settings = |initdb: Option<&Initdb>| Settings::of(initdb, old.spec(), &before.template.spec);
+        if was != is && settings(was) != settings(is) && old.knows(&path) && !may_correct_database(cx, name) {
             let message = "cannot be changed once there is data; set it back, or import the data into a new database (importFrom)";
             report.error(&path, Reason::Forbidden, name, message);
         }
@@ -108,20 +106,25 @@ fn stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// The official images of PostgreSQL have only the locales `C`, `C.UTF-8` and `en_US.UTF-8`.
+    /// The official images of PostgreSQL have only the locales `C`, `C.UTF-8` and `en_US.UTF-8`. A locale of ICU begins with a language.
     W42 = cluster: unusual_locales
 );
 
 fn unusual_locales(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     cx.new.each_database(|_, database| {
-        let Some(Initdb { locale, collation, .. }) = database.template.spec.initdb.as_deref() else { return };
-        if let Some(name) = [locale, collation]
-            .into_iter()
-            .flatten()
-            .find(|name| !USUAL_LOCALES.contains(&plain(name).as_str()))
-        {
+        let Some(initdb) = database.template.spec.initdb.as_deref() else { return };
+        let is_usual = |name: &str| USUAL_LOCALES.map(names::locale).contains(&names::locale(name));
+        if let Some(name) = initdb.locale.iter().chain(&initdb.collation).find(|name| !is_usual(name)) {
+            let advice = match USUAL_LOCALES.into_iter().find(|usual| plain(usual).starts_with(&plain(name)))
+            {
+                Some(meant) => format!("did you mean {}?", quote(meant)),
+                None => "use an image that has it, or initdb.icuLocale".to_owned(),
+            };
+            report.warn(format!("official images lack locale {}; {advice}", quote(name)));
+        }
+        if let Some(name) = initdb.icu_locale.as_ref().filter(|name| !names::has_language(name)) {
             report.warn(format!(
-                "official images lack locale {}; use an image that has it, or initdb.icuLocale",
+                "icuLocale {} names no language of ICU; use for example \"de-DE\"",
                 quote(name)
             ));
         }
@@ -155,6 +158,11 @@ mod tests {
                 (initdb(json!({"encoding": "SJIS", "locale": "C"})), encoding),
                 (initdb(json!({"encoding": "UTF 8"})), encoding),
                 (initdb(json!({"locale": "C --auth=trust"})), &[&format!("Invalid {PATH}.initdb.locale")]),
+                (initdb(json!({"encoding": "unicode"})), &[]),
+                (initdb(json!({"encoding": "ISO-8859-1", "locale": "de_DE.iso88591"})), &[]),
+                (initdb(json!({"locale": "ru_RU.CP1251"})), encoding),
+                (initdb(json!({"encoding": "SQL_ASCII"})), &[]),
+                (initdb(json!({"encoding": "SQL_ASCII", "icuLocale": "de"})), encoding),
                 (extension("uuid-ossp"), &[]),
                 (extension("../a"), &[&format!("Invalid {PATH}.extensions[0].name")]),
             ],
@@ -166,6 +174,43 @@ mod tests {
             &[
                 (initdb(json!({"locale": "en_US.utf8"})), &[]),
                 (initdb(json!({"collation": "de_DE.UTF-8"})), &[warning]),
+                (initdb(json!({"locale": "c"})), &["official images lack locale \"c\"; did you mean \"C\"?"]),
+                (
+                    initdb(json!({"locale": "en-US.UTF-8"})),
+                    &["official images lack locale \"en-US.UTF-8\"; did you mean \"en_US.UTF-8\"?"],
+                ),
+                (
+                    initdb(json!({"icuLocale": "jp"})),
+                    &["icuLocale \"jp\" names no language of ICU; use for example \"de-DE\""],
+                ),
+            ],
+        );
+    }
+
+    #[test]
+    fn a_hint_never_names_another_alphabet() {
+        for (written, hint) in [("ISO_8859_11", "\"UTF8\""), ("cp1252", "\"WIN1252\"")] {
+            assert!(
+                super::problem_with_encoding(written, ["C"; 2], false).unwrap().ends_with(hint),
+                "{written}"
+            );
+        }
+    }
+
+    #[test]
+    fn defaults_may_be_written_out() {
+        let refused: &[&str] = &[&format!("Forbidden {PATH}.initdb")];
+        let own_image = vec![edit(SHORT, "/spec/images", json!({"postgres": "example.com/ours:1"}))];
+        let locale = |name: &str| initdb(json!({"locale": name}));
+        update(
+            "U22",
+            &[
+                (locale("C"), initdb(json!({"locale": "C", "collation": "POSIX", "encoding": "utf-8"})), &[]),
+                (locale("C"), initdb(json!({"locale": "C", "encoding": "LATIN1"})), refused),
+                (vec![], locale("en_US.utf8"), &[]),
+                (vec![], locale("en-US.utf8"), refused),
+                (own_image, locale("en_US.utf8"), refused),
+                (vec![], initdb(json!({"icuLocale": "en-US"})), refused),
             ],
         );
     }
