@@ -39,13 +39,22 @@ impl Version {
 
     /// The version that a tag shows. Images with other names than the published ones may have versions of their own.
     fn of(image: &str) -> Option<Self> {
-        let reference = Reference::split(image);
-        let tag = reference.tag()?;
-        let is_published =
-            reference.is_copy_of("multigres/multigres") || reference.is_copy_of("multigres/pgctld");
+        let tag = Reference::split(image).tag()?;
         let version = LATER_BUILDS.contains(&tag).then_some(Self::LaterBuild).or_else(|| Self::parse(tag));
-        version.filter(|version| is_published || *version == SUPPORTED)
+        version.filter(|version| is_published(image) || *version == SUPPORTED)
     }
+}
+
+fn is_published(image: &str) -> bool {
+    let reference = Reference::split(image);
+    reference.is_copy_of("multigres/multigres") || reference.is_copy_of("multigres/pgctld")
+}
+
+/// True if the tag follows the development of Multigres, and no digest holds it back.
+fn follows_development(image: &str) -> bool {
+    Reference::split(image).tag().is_some_and(|tag| tag == "main" || tag.starts_with("nightly"))
+        && is_published(image)
+        && !image.contains('@')
 }
 
 /// An image with programs of Multigres.
@@ -64,7 +73,11 @@ fn used<'a>(view: &View<'a>) -> Vec<Used<'a>> {
     let mut add = |name: Option<&'a str>, path: &dyn Fn() -> FieldPath| {
         all.push(
             match name.filter(|name| ![defaults::MULTIGRES_IMAGE, defaults::POSTGRES_IMAGE].contains(name)) {
-                Some(name) => Used { name, version: Version::of(name).or(stated), path: Some(path()) },
+                Some(name) => {
+                    // The stated version comes first, because a mirror may have an early build under such a tag.
+                    let later = follows_development(name).then_some(Version::LaterBuild);
+                    Used { name, version: Version::of(name).or(stated).or(later), path: Some(path()) }
+                }
                 None => Used { name: defaults::MULTIGRES_IMAGE, version: Some(SUPPORTED), path: None },
             },
         );
@@ -154,12 +167,13 @@ rule!(
 fn doubtful_versions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let mut told = BTreeSet::new();
     for Used { name, version, path } in used(&cx.new) {
-        let Some(path) = path.filter(|_| version != Some(SUPPORTED) && Reference::split(name).is_legal())
-        else {
+        let is_doubtful = version != Some(SUPPORTED) || follows_development(name);
+        let Some(path) = path.filter(|_| is_doubtful && Reference::split(name).is_legal()) else {
             continue;
         };
         let problem = match version {
             None => "may not be Multigres v0.1; if it is, set multigresVersion: v0.1.0",
+            Some(SUPPORTED) => "follows builds after Multigres v0.1; use the tag v0.1.0, or a digest",
             Some(_) => "is not Multigres v0.1: no readiness, rollouts, backups or roles",
         };
         if told.insert(name) {
@@ -202,6 +216,10 @@ mod tests {
                 (gateways("latest"), &[]),
                 (gateways("v0.2.0"), refused),
                 (gateways("sha-66d2310"), refused),
+                (gateways("main"), refused),
+                (gateways("nightly-20261201"), refused),
+                (gateways(&format!("main@sha256:{}", "0".repeat(64))), &[]),
+                ([gateways("main"), stated("v0.1.0")].concat(), &[]),
                 ([gateways("latest"), stated("0.2")].concat(), refused),
                 (vec![edit("/spec/cells", "/multiGatewayImage", json!("example.com/ours:2.0.1"))], &[]),
                 (all("v0.2.0"), &[]),
@@ -223,6 +241,7 @@ mod tests {
                 (all("latest"), gateways("v0.2.0"), refused),
                 (all("latest"), stated("v0.2.0"), &[]),
                 (all("v0.2.0"), all("v0.2.1"), &[]),
+                (all("main"), all("nightly"), &[]),
                 (all("v0.2.0"), all("v0.1.0"), &[]),
             ],
         );
@@ -230,15 +249,17 @@ mod tests {
 
     #[test]
     fn a_tag_that_does_not_show_the_version_causes_a_warning() {
-        let unknown = "image \"ghcr.io/multigres/multigres:main\" may not be Multigres v0.1; if it is, set multigresVersion: v0.1.0";
+        let unknown = "image \"ghcr.io/multigres/multigres:edge\" may not be Multigres v0.1; if it is, set multigresVersion: v0.1.0";
+        let moving = "image \"ghcr.io/multigres/multigres:main\" follows builds after Multigres v0.1; use the tag v0.1.0, or a digest";
         let other = "image \"ghcr.io/multigres/multigres:v0.2.0\" is not Multigres v0.1: no readiness, rollouts, backups or roles";
         create(
             "W37",
             &[
                 (vec![], &[]),
                 (gateways("v0.1.3"), &[]),
-                (gateways("main"), &[unknown]),
-                ([gateways("main"), stated("v0.1.0")].concat(), &[]),
+                (gateways("edge"), &[unknown]),
+                ([gateways("edge"), stated("v0.1.0")].concat(), &[]),
+                ([gateways("main"), stated("v0.1.0")].concat(), &[moving]),
                 (gateways("v0.2.0"), &[other]),
             ],
         );
