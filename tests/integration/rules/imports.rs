@@ -6,6 +6,17 @@ pub fn set(cluster: &mut Value, field: &str, value: Value) {
     database(cluster, 0)["spec"][field] = value;
 }
 
+fn import_into(cluster: &mut Value, image: &str) {
+    set(cluster, "importFrom", json!({"database": "full"}));
+    set(cluster, "images", json!({"postgres": image}));
+}
+
+/// Replaces the second database by an import.
+pub fn replace_by_copy(cluster: &mut Value, source: &str) {
+    database(cluster, 1)["name"] = json!("copy");
+    database(cluster, 1)["spec"]["importFrom"] = json!({"database": source});
+}
+
 pub const CASES: &[Case] = &[
     (
         "I01",
@@ -25,6 +36,12 @@ pub const CASES: &[Case] = &[
             group(c)["partitioning"]["shards"] = json!(2);
         },
         &[("Forbidden", "spec.databases.templates[0].spec.importFrom", "\"full\" has several shards")],
+    ),
+    ("I05", |c| import_into(c, "postgres:18.1"), &[]),
+    (
+        "I05",
+        |c| import_into(c, "postgres:16.6"),
+        &[("Forbidden", "spec.databases.templates[0].spec.importFrom", "cannot be imported into 16")],
     ),
     ("C39", |c| set(c, "initdb", json!({"encoding": "LATIN1", "locale": "C"})), &[]),
     (

@@ -27,6 +27,12 @@ pub const CASES: &[Stored] = &[
                 |c| topology(c)["managed"] = json!(false),
                 &[("Required", "spec.globalTopoServer.external", "keeps the etcd that the operator made")],
             ),
+            ("I06", |c| imports::replace_by_copy(c, "short"), &[]),
+            (
+                "I06",
+                |c| imports::replace_by_copy(c, "full"),
+                &[("Forbidden", "spec.databases.templates[1].spec.importFrom", "removes its source")],
+            ),
             ("U03", |c| topology(c)["managedSpec"] = json!({"replicas": 5}), &[]),
             ("U19", |c| primaries::switch(c, "zone-a-replica"), &[]),
             (

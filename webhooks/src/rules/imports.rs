@@ -1,8 +1,11 @@
 //! Rules for databases that are filled from a running PostgreSQL.
 
-use multigres_crds::resolve::{TableGroupSource, table_groups};
-use multigres_crds::v1alpha1::{DatabaseTemplate, ImportFrom, ImportStatus};
+mod fit;
 
+use multigres_crds::resolve::{TableGroupSource, table_groups};
+use multigres_crds::v1alpha1::{DatabaseTemplate, ImportFrom, ImportStatus, MultigresCluster};
+
+pub(crate) use self::fit::I05;
 use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
@@ -33,7 +36,7 @@ fn each_import<'c>(
 }
 
 /// True unless an update keeps the request.
-fn is_new(from: &ImportFrom, before: Option<&DatabaseTemplate>) -> bool {
+pub(super) fn is_new(from: &ImportFrom, before: Option<&DatabaseTemplate>) -> bool {
     before
         .and_then(|before| before.spec.import_from.as_deref())
         .is_none_or(|former| former.request() != from.request())
@@ -41,6 +44,12 @@ fn is_new(from: &ImportFrom, before: Option<&DatabaseTemplate>) -> bool {
 
 fn status<'v>(view: &View<'v>, database: &str) -> Option<&'v ImportStatus> {
     view.cluster.status.as_ref()?.databases.get(database)?.import.as_ref()
+}
+
+/// True if the status shows an import that has not ended.
+pub(super) fn is_importing(cluster: &MultigresCluster, database: &str) -> bool {
+    let import = cluster.status.as_ref().and_then(|status| status.databases.get(database)?.import.as_ref());
+    import.is_some_and(|import| !import.step.is_final())
 }
 
 fn is_sharded(groups: &[TableGroupSource<'_>]) -> bool {

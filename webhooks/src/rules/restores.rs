@@ -17,7 +17,9 @@ use multigres_crds::v1alpha1::{
 };
 
 pub(crate) use self::libraries::W41;
+pub(super) use self::libraries::preloaded;
 use self::range::{Unreachable, begin_of, last_moment, offers_nothing, position, unreachable};
+pub(super) use self::shards::all_have_volumes;
 use crate::document::path::Path;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
@@ -84,7 +86,7 @@ fn each_restore(cx: &ClusterContext<'_>, mut f: impl FnMut(&Path<'_>, &Restore<'
         let path = path.field("spec.restoreFrom");
         if cx.old.as_ref().is_some_and(|old| has_data(old, name))
             || !cx.new.knows(&path)
-            || shards::all_have_volumes(cx, database)
+            || all_have_volumes(cx, database)
         {
             return;
         }
@@ -257,7 +259,7 @@ fn repositories_are_apart(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 /// True if a claim is the one on which a shard of a database has its backups.
-fn is_own_volume(database: &Database<'_>, cluster: &str, claim: &str) -> bool {
+pub(super) fn is_own_volume(database: &Database<'_>, cluster: &str, claim: &str) -> bool {
     database.groups.iter().any(|group| {
         key_ranges(group.shards).iter().any(|shard| {
             let (database, table_group) = (database.template.name.as_str(), group.name);

@@ -31,7 +31,8 @@ fn missing_libraries(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     });
 }
 
-fn preloaded(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Vec<String> {
+/// The names in `shared_preload_libraries` of a database.
+pub(crate) fn preloaded(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Vec<String> {
     let written = written_parameter(spec, database, "shared_preload_libraries");
     let files = written.and_then(libraries).unwrap_or_default();
     files.iter().map(|file| library_name(file).to_owned()).collect()

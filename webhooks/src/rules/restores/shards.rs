@@ -177,7 +177,7 @@ pub(super) fn stay_together(
 }
 
 /// True if no shard is restored, because each has data volumes, for example those of an earlier cluster.
-pub(super) fn all_have_volumes(cx: &ClusterContext<'_>, database: &Database<'_>) -> bool {
+pub(crate) fn all_have_volumes(cx: &ClusterContext<'_>, database: &Database<'_>) -> bool {
     let labels = Labels::new(cx.new.identity().1, Component::MultiPooler)
         .with(labels::DATABASE, &database.template.name);
     // Most new databases have no claims, so do not look up each shard.
