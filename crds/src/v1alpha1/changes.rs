@@ -47,7 +47,8 @@ impl Approval {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ChangeWindow {
-    /// Start of the window: minute, hour, day of month, month and day of week, for example `0 2 * * 0`.
+    /// Start of the window: minute, hour, day of month, month and day of week, for example `0 2 * * 0`. `Tue#2` is
+    /// the second Tuesday of a month.
     #[schemars(length(max = 128))]
     pub cron: String,
     /// Length of the window, from `1m` to `744h`, for example `4h` or `1h30m`.
