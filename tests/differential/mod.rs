@@ -1,6 +1,7 @@
 //! Compares admission with the programs that read what it accepts. `CASES` and `SEED` choose other cases.
 
 mod cron;
+mod initdb;
 mod parameters;
 mod values;
 

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::values;
 use crate::postgres::Server;
 
-const VERSIONS: [&str; 4] = ["15.18", "16.14", "17.10", "18.6"];
+pub const VERSIONS: [&str; 4] = ["15.18", "16.14", "17.10", "18.6"];
 /// Libraries that come with PostgreSQL and have parameters.
 const EXTENSIONS: &str =
     "auth_delay, auto_explain, pg_prewarm, pg_stat_statements, pg_trgm, plpgsql, postgres_fdw";
@@ -19,7 +19,7 @@ const NAMED: [&str; 4] = ["P03", "P05", "P07", "P08"];
 /// Options of the official images that the servers of conda-forge are built without.
 const NOT_BUILT: [&str; 3] = ["lz4", "zstd", "huge_page_size"];
 
-fn manifest(version: &str, name: &str, value: &str) -> Value {
+pub fn manifest(version: &str, name: &str, value: &str) -> Value {
     let mut parameters = json!({name: value});
     if name.contains('.') {
         parameters["shared_preload_libraries"] = EXTENSIONS.into();

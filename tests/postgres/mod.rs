@@ -108,7 +108,7 @@ impl Server {
     }
 
     /// PostgreSQL refuses to run as root, so root gets another id in a user namespace.
-    fn command(&self, program: &str) -> Command {
+    pub fn command(&self, program: &str) -> Command {
         let program = self.programs.join(program);
         let mut command = Command::new(if geteuid().is_root() { Path::new("unshare") } else { &program });
         if geteuid().is_root() {
