@@ -7,10 +7,13 @@ mod contents;
 mod parts;
 mod release;
 mod roots;
+mod running;
+mod safeguards;
 #[cfg(test)]
 pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::rc::Rc;
 
 use multigres_crds::kind::ChildKind;
 use multigres_crds::quantity::Quantity;
@@ -18,13 +21,14 @@ use multigres_crds::resolve::{self, Children};
 use multigres_crds::revision::{FIRST, Feature};
 use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, Retention, RetentionPolicy, StringMap};
 use multigres_crds::with_child_type;
-use multigres_webhooks::knowledge::impact::{self, Impact, Severity, readable};
+use multigres_webhooks::knowledge::impact::{self, Impact, Plan, Severity};
 use multigres_webhooks::knowledge::lookup::{Lookup, Offline};
 use multigres_webhooks::report::shorten;
 use multigres_webhooks::rules::child_protection::edits::{FieldStep, changed_fields};
 
 use self::changes::Changes;
 use self::parts::{Built, Part, Parts, ShardName, managed_by, parts};
+pub(crate) use self::running::adopt;
 use crate::apply::are_equivalent;
 use crate::build::{Environment, METRICS_PORT, Manifest, READS, RESTARTED_AT};
 
@@ -44,6 +48,10 @@ const SETTINGS: [(&str, &str); 7] = [
 /// Names of fields that say nothing without the field above them.
 const INNER_FIELDS: [&str; 3] = ["name", "key", "items"];
 
+/// What happens to volumes, with the policy that decides it.
+const KEPT: &str = "kept (Retain)";
+const DELETED: &str = "deleted (Delete)";
+
 /// Computes consequences by comparing workloads.
 pub struct ImpactCalculator {
     /// Settings for the builders.
@@ -57,6 +65,10 @@ enum Disruption {
     Removed,
     Stopped,
     InstancesRemoved,
+    /// Backups, an import or a protection of data are given up.
+    GivenUp,
+    /// Clients lose rights within a database.
+    Revoked,
     ClientsRestricted,
     InstancesRestarted,
     Restarted,
@@ -68,14 +80,21 @@ enum Disruption {
 }
 
 impl Disruption {
+    /// True if no window delays it, although it does harm.
+    fn is_immediate(self) -> bool {
+        matches!(self, Self::GivenUp | Self::Revoked)
+    }
+
     fn severity(self) -> Severity {
         match self {
-            Self::VolumesDeleted | Self::Removed | Self::Stopped | Self::InstancesRemoved => {
+            Self::VolumesDeleted | Self::Removed | Self::Stopped | Self::InstancesRemoved | Self::GivenUp => {
                 Severity::Destructive
             }
-            Self::ClientsRestricted | Self::InstancesRestarted | Self::Restarted | Self::ScaledDown => {
-                Severity::Disruptive
-            }
+            Self::Revoked
+            | Self::ClientsRestricted
+            | Self::InstancesRestarted
+            | Self::Restarted
+            | Self::ScaledDown => Severity::Disruptive,
             Self::Released | Self::Extended | Self::Grown | Self::ScaledUp => Severity::Harmless,
         }
     }
@@ -84,6 +103,10 @@ impl Disruption {
 /// A consequence as one line of text.
 type Consequence = (Disruption, String);
 
+fn typed((kind, text): Consequence) -> impact::Consequence {
+    impact::Consequence { severity: kind.severity(), text }
+}
+
 impl Impact for ImpactCalculator {
     fn consequences(
         &self,
@@ -91,46 +114,39 @@ impl Impact for ImpactCalculator {
         new: &MultigresCluster,
         lookup: &dyn Lookup,
     ) -> Vec<String> {
-        let mut lines = readable(self.all(Changes::between(old, new, lookup), old, new));
-        if new.spec.paused == Some(true) && !lines.is_empty() {
-            lines.insert(0, "paused: no change takes effect until the cluster is unpaused".to_owned());
-        }
-        lines
+        self.assess(old, new, lookup).lines
     }
 
     fn plan(&self, old: &MultigresCluster, new: &MultigresCluster) -> Vec<impact::Consequence> {
-        self.all(Changes::between(old, new, &Offline), old, new)
+        self.assess(old, new, &Offline).added
+    }
+
+    fn assess(&self, old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Plan {
+        running::plan(self, old, new, lookup)
     }
 }
 
 impl ImpactCalculator {
-    /// The consequences if some children of a cluster become others, the most disruptive first.
+    /// The consequences if some children of a cluster become others, the most disruptive first. Harm that no window
+    /// delays is left out.
     pub fn between(
         &self,
         before: Children,
         after: Children,
         cluster: &MultigresCluster,
     ) -> Vec<impact::Consequence> {
-        self.all(Changes::of_children(before, after), cluster, cluster)
+        let all = self.all(Changes::of_children(before, after), cluster, cluster);
+        all.into_iter().filter(|(kind, _)| !kind.is_immediate()).map(typed).collect()
     }
 
     /// All consequences, the most disruptive first.
-    fn all(
-        &self,
-        changes: Changes,
-        old: &MultigresCluster,
-        new: &MultigresCluster,
-    ) -> Vec<impact::Consequence> {
+    fn all(&self, changes: Changes, old: &MultigresCluster, new: &MultigresCluster) -> BTreeSet<Consequence> {
         let Changes { before, after, served } = changes;
         let reasons = Reasons {
             revision: revision(&before, new),
             parameters: parameters(&before, &after),
             pairs: pairs(&after),
         };
-        // The volumes of a removed part follow the policy with which it was created.
-        let policy = before.shards.first().map(|shard| shard.spec.persistent_volume_claim_retention_policy);
-        let of_etcd =
-            before.cell_topo_servers.first().map(|etcd| etcd.spec.persistent_volume_claim_retention_policy);
         let mut consequences = release::released(&before, new);
         consequences.extend(roots::departures(&served, &after, new));
         consequences.extend(roots::certificate(old, new));
@@ -138,16 +154,13 @@ impl ImpactCalculator {
         consequences.extend(contents::changed(&before, &after));
         let before = managed_by(new, parts(before, &self.environment));
         let after = parts(after, &self.environment);
-        consequences.extend(removals(&before, &after, new, policy.or(of_etcd).unwrap_or_default()));
+        consequences.extend(removals(&before, &after, new));
         consequences.extend(restarts(&before, &after, &reasons));
         for (part, before, after) in kept(&before, &after) {
             consequences.extend(scaling(part, before, after, resolve::retention(&new.spec)));
             consequences.extend(growth(part, before, after));
         }
-        consequences.sort();
-        consequences.dedup();
-        let typed = |(kind, text): Consequence| impact::Consequence { severity: kind.severity(), text };
-        consequences.into_iter().map(typed).collect()
+        consequences.into_iter().collect()
     }
 }
 
@@ -166,16 +179,22 @@ struct Reasons {
     /// Changed parameters of PostgreSQL.
     parameters: BTreeMap<ShardName, String>,
     /// See [`pairs`].
-    pairs: BTreeSet<String>,
+    pairs: BTreeSet<Part>,
 }
 
-/// Names of the StatefulSets of voters whose shard has only two, and is rolled out nevertheless.
-fn pairs(children: &Children) -> BTreeSet<String> {
+/// The pools of voters whose shard has only two, and is rolled out nevertheless.
+fn pairs(children: &Children) -> BTreeSet<Part> {
     let shards = children.shards.iter().map(|shard| &shard.spec).filter(|shard| {
         shard.pods.has(Feature::PairRollouts)
             && shard.voting_pools().map(|pool| pool.replicas).sum::<i32>() == 2
     });
-    shards.flat_map(|shard| shard.voting_pools().map(|pool| shard.names().pool(&pool.name))).collect()
+    shards
+        .flat_map(|shard| {
+            shard
+                .voting_pools()
+                .map(move |pool| Part::Pool { shard: ShardName::of(shard), pool: pool.name.clone() })
+        })
+        .collect()
 }
 
 /// Describes for each shard the first parameter of PostgreSQL that changes, and counts the others.
@@ -214,19 +233,15 @@ fn kept<'p>(before: &'p Parts, after: &'p Parts) -> impl Iterator<Item = (&'p Pa
 }
 
 /// Lists removed parts. If a larger part is removed, the parts within it are not listed.
-fn removals(
-    before: &Parts,
-    after: &Parts,
-    new: &MultigresCluster,
-    retention: RetentionPolicy,
-) -> Vec<Consequence> {
+fn removals(before: &Parts, after: &Parts, new: &MultigresCluster) -> Vec<Consequence> {
+    let policy = resolve::retention(&new.spec).deleted();
     let templates = new.spec.databases.iter().flat_map(|databases| &databases.templates);
     let groups = |DatabaseTemplate { spec, .. }: &DatabaseTemplate| -> Vec<String> {
         resolve::table_groups(spec).iter().map(|group| group.name.to_owned()).collect()
     };
     let databases: HashMap<&String, Vec<String>> =
         templates.map(|database| (&database.name, groups(database))).collect();
-    let mut removed: BTreeMap<String, (i64, i64)> = BTreeMap::new();
+    let mut removed: BTreeMap<String, [i64; 3]> = BTreeMap::new();
     for (part, built) in before.iter().filter(|(part, _)| !after.contains_key(part)) {
         let what = match part.owner() {
             Some(ShardName { database, .. }) if !databases.contains_key(database) => {
@@ -239,36 +254,24 @@ fn removals(
             _ if matches!(part, Part::Backups(_)) => continue,
             _ => part.to_string(),
         };
-        let (pods, volumes) = removed.entry(what).or_default();
+        let [pods, lost, retained] = removed.entry(what).or_default();
         *pods += built.pods();
-        *volumes += built.volumes();
+        match built.retention().on_leaving(policy) {
+            Retention::Delete => *lost += built.volumes(),
+            Retention::Retain => *retained += built.volumes(),
+        }
     }
-    let line = |(what, (pods, volumes)): (String, (i64, i64))| {
-        let mut parts = Vec::new();
-        if pods > 0 {
-            parts.push(format!("{} deleted", count(pods, "pod")));
-        }
-        if volumes > 0 {
-            parts.push(format!("{} {}", count(volumes, "volume"), retention_phrase(retention.deleted())));
-        }
-        let disruption = disruption(volumes, retention.deleted(), Disruption::Removed);
+    let line = |(what, [pods, lost, retained]): (String, [i64; 3])| {
+        let parts: Vec<String> =
+            [(pods, "pod", "deleted"), (lost, "volume", DELETED), (retained, "volume", KEPT)]
+                .into_iter()
+                .filter(|(number, ..)| *number > 0)
+                .map(|(number, thing, fate)| format!("{} {fate}", count(number, thing)))
+                .collect();
+        let disruption = if lost > 0 { Disruption::VolumesDeleted } else { Disruption::Removed };
         (!parts.is_empty()).then(|| (disruption, format!("{what} removed: {}", parts.join(", "))))
     };
     removed.into_iter().filter_map(line).collect()
-}
-
-/// The kind of a change that may also delete volumes.
-fn disruption(volumes: i64, retention: Retention, otherwise: Disruption) -> Disruption {
-    if volumes > 0 && retention == Retention::Delete { Disruption::VolumesDeleted } else { otherwise }
-}
-
-/// Describes what happens to the volumes, and names the policy that decides it.
-fn retention_phrase(retention: Retention) -> String {
-    let phrase = match retention {
-        Retention::Retain => "kept",
-        Retention::Delete => "deleted",
-    };
-    format!("{phrase} ({})", retention.as_str())
 }
 
 /// Lists the pods that are replaced because their template changes. The pods of a shard are one entry, because they
@@ -276,24 +279,26 @@ fn retention_phrase(retention: Retention) -> String {
 fn restarts(before: &Parts, after: &Parts, reasons: &Reasons) -> Vec<Consequence> {
     let (mut shards, mut lines): (BTreeMap<&ShardName, (i64, String)>, _) = (BTreeMap::new(), Vec::new());
     let mut moves: BTreeMap<&ShardName, i64> = BTreeMap::new();
+    // Equal shards share their manifests, so each pair is compared once.
+    let mut compared: HashMap<[*const Manifest; 2], Option<String>> = HashMap::new();
     for (part, before, after) in kept(before, after) {
         let pods = before.pods().min(after.pods());
         let (old, new) = (&before.manifest, &after.manifest);
-        if pods == 0 || is_same_template(old, new) {
-            continue;
-        }
-        let reason = || reason(old, new, part.shard(), reasons);
+        let difference = compared.entry([Rc::as_ptr(old), Rc::as_ptr(new)]).or_insert_with(|| {
+            (pods > 0 && !is_same_template(old, new)).then(|| reason(old, new, part.shard(), reasons))
+        });
+        let Some(why) = difference.as_ref() else { continue };
         if let Some(shard) = part.shard().filter(|_| before.is_of_unit() != after.is_of_unit()) {
             *moves.entry(shard).or_default() += pods;
         } else if let Some(shard) = part.shard() {
-            shards.entry(shard).or_insert_with(|| (0, reason())).0 += pods;
-            if reasons.pairs.contains(&new.name) {
+            shards.entry(shard).or_insert_with(|| (0, why.clone())).0 += pods;
+            if reasons.pairs.contains(part) {
                 let line = format!("{shard}: writes wait while one of its two voters restarts");
                 lines.push((Disruption::InstancesRestarted, line));
             }
         } else {
             let pods = restart(pods, if after.is_deployment() { "" } else { " one at a time" });
-            lines.push((Disruption::Restarted, format!("{part}: {pods} ({})", reason())));
+            lines.push((Disruption::Restarted, format!("{part}: {pods} ({why})")));
         }
     }
     lines.extend(shards.into_iter().map(|(shard, (pods, why))| {
@@ -381,28 +386,29 @@ fn images(old: &Manifest, new: &Manifest) -> Option<String> {
 
 fn scaling(part: &Part, before: &Built, after: &Built, retention: RetentionPolicy) -> Option<Consequence> {
     let (old, new) = (before.pods(), after.pods());
+    if old == new {
+        return None;
+    }
     let unit = if part.shard().is_some() { "instances" } else { "pods" };
     let line = format!("{part}: {old} → {new} {unit}");
-    match new.cmp(&old) {
-        std::cmp::Ordering::Less if before.volumes() > 0 && part.shard().is_none() => {
-            Some((Disruption::VolumesDeleted, format!("{line}; the volumes of removed members are deleted")))
-        }
-        std::cmp::Ordering::Less if before.volumes() > 0 => Some((
-            disruption(before.volumes(), retention.scaled(), Disruption::InstancesRemoved),
-            format!("{line}; volumes are {}", retention_phrase(retention.scaled())),
-        )),
-        std::cmp::Ordering::Less if new == 0 => Some((Disruption::Stopped, line)),
-        std::cmp::Ordering::Less => Some((Disruption::ScaledDown, line)),
-        std::cmp::Ordering::Greater => Some((Disruption::ScaledUp, line)),
-        std::cmp::Ordering::Equal => None,
-    }
+    Some(if new > old {
+        (Disruption::ScaledUp, line)
+    } else if before.volumes() == 0 {
+        (if new == 0 { Disruption::Stopped } else { Disruption::ScaledDown }, line)
+    } else if part.shard().is_none() {
+        (Disruption::VolumesDeleted, format!("{line}; the volumes of removed members are deleted"))
+    } else if retention.scaled() == Retention::Delete {
+        (Disruption::VolumesDeleted, format!("{line}; volumes are {DELETED}"))
+    } else {
+        (Disruption::InstancesRemoved, format!("{line}; volumes are {KEPT}"))
+    })
 }
 
 fn growth(part: &Part, before: &Built, after: &Built) -> Option<Consequence> {
     let (old, new) = (before.storage()?, after.storage()?);
     let size = |text: &str| Quantity::from(text).value();
     let volumes = if matches!(part, Part::Backups(_)) { "volume grows" } else { "volumes grow" };
-    (size(old) < size(new))
+    (old != new && size(old) < size(new))
         .then(|| (Disruption::Grown, format!("{part}: {volumes} {old} → {new} online, no restart")))
 }
 

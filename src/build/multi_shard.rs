@@ -59,6 +59,16 @@ impl Build for MultiShard {
         }
         manifests
     }
+
+    fn workloads(&self, env: &Environment) -> Vec<Manifest> {
+        let shard = ShardBuilder::of(self);
+        let sets = self
+            .spec
+            .pools
+            .iter()
+            .map(|pool| Manifest::new(&PoolBuilder::of(&shard, pool).stateful_set(env)));
+        sets.chain(shard.backup_volume()).collect()
+    }
 }
 
 /// The disruption budget, which allows one of `instances` to be missing. There is one for all pools of the shard,

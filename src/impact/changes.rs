@@ -7,7 +7,6 @@ use kube::core::object::HasSpec;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{self, Children, behind_own_gateways, section_is_managed};
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster};
-use multigres_webhooks::knowledge::lookup::{Known, Lookup};
 
 /// The children before and after an update, without most of those that stay the same.
 pub struct Changes {
@@ -18,12 +17,9 @@ pub struct Changes {
 }
 
 impl Changes {
-    /// The changes of an update.
-    pub fn between(old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Self {
-        match existing(old, new, lookup) {
-            Some(before) => Self::of_children(before, resolve::children(new)),
-            None => Self::of_specs(old, new).without_unchanged(),
-        }
+    /// The changes from one spec to another.
+    pub fn between(old: &MultigresCluster, new: &MultigresCluster) -> Self {
+        Self::of_specs(old, new).without_unchanged()
     }
 
     /// The changes that turn some children into others.
@@ -58,19 +54,6 @@ impl Changes {
         let is_managed = section_is_managed(&old.spec, ChildKind::MultiShard);
         let served = behind_own_gateways(&old.spec).into_iter().filter(|_| is_managed).cloned().collect();
         Self { before, after, served }
-    }
-}
-
-/// The existing children, if the update unpauses the cluster. They may differ from those of the old spec, because
-/// changes of the spec had no effect while the cluster was paused.
-fn existing(old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Option<Children> {
-    let is_paused = |cluster: &MultigresCluster| cluster.spec.paused == Some(true);
-    if !is_paused(old) || is_paused(new) {
-        return None;
-    }
-    match lookup.controlled_children(old) {
-        Known::Yes(children) => Some(children),
-        Known::NotYet => None,
     }
 }
 

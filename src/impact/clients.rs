@@ -28,17 +28,18 @@ pub fn restricted(before: &Children, after: &Children) -> Vec<Consequence> {
         let changes = gateway(&old.multi_gateway, &new.multi_gateway);
         lines.extend(changes.into_iter().map(|change| format!("multigateway {old}: {change}")));
     }
+    let mut revoked = Vec::new();
     // All shards of a database have the same roles.
     let leads = |shard: &&MultiShard| shard.spec.leads_database();
     let after: Vec<&MultiShard> = after.shards.iter().filter(leads).collect();
     for old in before.shards.iter().filter(leads) {
         let Some(new) = after.iter().find(|new| new.spec.database == old.spec.database) else { continue };
         let (old, new) = (&old.spec, &new.spec);
-        lines.extend(roles(old, new));
+        revoked.extend(roles(old, new).into_iter().map(|line| (Disruption::Revoked, line)));
         let changes = secrets(old, new).into_iter().chain(services(old, new));
         lines.extend(changes.map(|change| format!("database {:?}: {change}", new.database)));
     }
-    lines.into_iter().map(|line| (Disruption::ClientsRestricted, line)).collect()
+    lines.into_iter().map(|line| (Disruption::ClientsRestricted, line)).chain(revoked).collect()
 }
 
 /// Changes of the Service and the encryption of a gateway.
@@ -148,6 +149,9 @@ fn services(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
             "direct clients get TLS only after the restart; poolers get {old} → {new} connections"
         ));
     }
+    if !old.is_direct() && old.has_direct_access() && !new.has_direct_access() {
+        return Some("direct access ends: its Secrets lose the addresses of the instances".to_owned());
+    }
     let old = old.primary_service.as_ref()?.exposure();
     match &new.primary_service {
         Some(new) => exposure(&old, &new.exposure()).map(|change| format!("primaryService: {change}")),
@@ -155,16 +159,23 @@ fn services(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
     }
 }
 
-/// Roles of a database that have fewer rights than before.
-fn roles(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
-    let (old_roles, new_roles) = (&old.database_record.as_ref()?.roles, &new.database_record.as_ref()?.roles);
-    let has_less = |new: &&DatabaseRole| {
-        let before = old_roles.iter().find(|old| old.name == new.name);
-        before.is_some_and(|old| is_lower(old.access, new.access))
+/// Roles of a database that can do less than before.
+fn roles(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
+    let limit = |role: &DatabaseRole| role.connection_limit.unwrap_or(i32::MAX);
+    let mut changes: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for was in old.roles() {
+        let change = match new.roles().iter().find(|role| role.name == was.name) {
+            None => "no more logins",
+            Some(is) if is_lower(was.access, is.access) => "fewer rights",
+            Some(is) if limit(is) < limit(was) => "fewer connections",
+            Some(_) => continue,
+        };
+        changes.entry(change).or_default().push(format!("{:?}", was.name));
+    }
+    let line = |(change, names): (&str, Vec<String>)| {
+        format!("database {:?}: {change} for {}", new.database, names.join(", "))
     };
-    let names: Vec<String> =
-        new_roles.iter().filter(has_less).map(|role| format!("{:?}", role.name)).collect();
-    (!names.is_empty()).then(|| format!("database {:?}: fewer rights for {}", new.database, names.join(", ")))
+    changes.into_iter().map(line).collect()
 }
 
 fn is_lower(old: RoleAccess, new: RoleAccess) -> bool {

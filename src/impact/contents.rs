@@ -1,29 +1,35 @@
 //! Announces changes within a database, which no pod template shows.
 
 use multigres_crds::resolve::Children;
-use multigres_crds::v1alpha1::{ImportFrom, MultiShard, MultiShardSpec};
+use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
 use multigres_webhooks::report::quote;
 
 use super::{Consequence, Disruption};
 
-/// Lists the consequences of imports and extensions.
+/// Lists the consequences of imports, extensions and the retention of backups.
 pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
     let leads = |shard: &&MultiShard| shard.spec.leads_database();
     let before: Vec<&MultiShard> = before.shards.iter().filter(leads).collect();
     let mut lines = Vec::new();
     for MultiShard { spec: new, .. } in after.shards.iter().filter(leads) {
         let old = before.iter().map(|old| &old.spec).find(|old| old.database == new.database);
-        let cuts_over =
-            |spec: &MultiShardSpec| spec.import_from.as_deref().is_some_and(ImportFrom::cuts_over);
+        let former = old.and_then(|old| old.import_from.as_deref());
         let mut tell =
             |kind, text: String| lines.push((kind, format!("database {:?}: {text}", new.database)));
-        if cuts_over(new) && !old.is_some_and(cuts_over) {
+        if new.import_from.as_deref().is_some_and(|from| from.starts_cutover(former)) {
+            // A new database does not wait for a window.
             tell(
-                Disruption::ClientsRestricted,
+                if old.is_some() { Disruption::ClientsRestricted } else { Disruption::Revoked },
                 "cutover: its source becomes read-only, and the sessions there end".to_owned(),
             );
         }
         let Some(old) = old else { continue };
+        if let Some(change) = lower_retention(old, new) {
+            tell(Disruption::GivenUp, format!("older backups are deleted within minutes ({change})"));
+        }
+        if new.replace_lost_instances && !old.replace_lost_instances {
+            tell(Disruption::GivenUp, "the volumes of lost instances are replaced from now on".to_owned());
+        }
         for extension in new.extensions.iter().filter(|extension| !old.extensions.contains(extension)) {
             tell(Disruption::Extended, format!("extension {} is created or updated", quote(&extension.name)));
         }
@@ -37,4 +43,18 @@ pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
         }
     }
     lines
+}
+
+/// The limits of the retention that become lower.
+fn lower_retention(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
+    let [old, new] = [old, new].map(|shard| shard.backup.retention.unwrap_or_default());
+    let limits = [
+        ("full", old.full(), new.full()),
+        ("differential", old.differential(), new.differential()),
+        ("days", old.days.unwrap_or(0), new.days.unwrap_or(0)),
+    ];
+    let lower = limits.into_iter().filter(|(_, was, is)| is < was);
+    let changes: Vec<String> =
+        lower.map(|(name, was, is)| format!("retention.{name} {was} → {is}")).collect();
+    (!changes.is_empty()).then(|| changes.join(", "))
 }

@@ -5,14 +5,22 @@ use std::fmt;
 use std::rc::Rc;
 
 use kube::ResourceExt;
+use kube::core::object::HasSpec;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::labels::Component;
 use multigres_crds::resolve::{Children, section_is_managed};
-use multigres_crds::v1alpha1::{MultiCell, MultiShardSpec, MultigresCluster, Unit};
-use multigres_crds::{defaults, labels, with_child_type};
+use multigres_crds::v1alpha1::{
+    MultiCell, MultiOrch, MultiShard, MultiShardSpec, MultigresCluster, Retention, TopologyReference, Unit,
+};
+use multigres_crds::{defaults, labels, names, with_child_type};
 use strum::IntoEnumIterator;
 
-use crate::build::{Build, Environment, Manifest};
+use crate::build::{Build, Environment, Manifest, Ownership};
+
+/// The name under which the children of all databases are built.
+const ANY_DATABASE: &str = "any";
+/// Number of different children among which an equal one is sought. Equal ones are close to each other.
+const RECENT: usize = 64;
 
 /// The names by which messages identify a shard.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,6 +92,17 @@ impl Part {
         }
     }
 
+    /// The same part of another shard.
+    fn in_shard(&self, shard: ShardName) -> Self {
+        match self {
+            Self::Component { name, cell, .. } => {
+                Self::Component { name, cell: cell.clone(), unit: Some(shard) }
+            }
+            Self::Pool { pool, .. } => Self::Pool { shard, pool: pool.clone() },
+            Self::Backups(_) => Self::Backups(shard),
+        }
+    }
+
     /// The shard with which the part is removed.
     pub fn owner(&self) -> Option<&ShardName> {
         if let Self::Component { unit, .. } = self { unit.as_ref() } else { self.shard() }
@@ -145,6 +164,18 @@ impl Built {
         }
     }
 
+    /// What Kubernetes does with the volumes if the child is deleted as it is.
+    pub fn retention(&self) -> Retention {
+        let policy = &self.manifest.body["spec"]["persistentVolumeClaimRetentionPolicy"];
+        if self.manifest.ownership == Ownership::Dependent
+            || policy["whenDeleted"] == Retention::Delete.as_str()
+        {
+            Retention::Delete
+        } else {
+            Retention::Retain
+        }
+    }
+
     /// True if Kubernetes starts the new pod before it removes the old one.
     pub fn is_deployment(&self) -> bool {
         self.manifest.resource.kind == "Deployment"
@@ -167,7 +198,15 @@ pub type Parts = BTreeMap<Part, Built>;
 /// The parts that are built from these children.
 pub fn parts(mut children: Children, environment: &Environment) -> Parts {
     let of_units = children.cells.extract_if(.., |cell| cell.spec.unit.is_some());
-    let mut parts = gateways_of_units(of_units, environment);
+    let mut parts = Parts::new();
+    add_shared(&mut parts, ChildKind::MultiCell, of_units.filter_map(nameless_cell), environment);
+    add_shared(
+        &mut parts,
+        ChildKind::MultiOrch,
+        children.unit_orchs.drain(..).filter_map(nameless_orch),
+        environment,
+    );
+    add_shared(&mut parts, ChildKind::MultiShard, children.shards.drain(..).map(nameless_shard), environment);
     for kind in ChildKind::ALL {
         with_child_type!(kind, K => for child in children.all::<K>() {
             // The etcd of a cell belongs to the section of the cells.
@@ -180,31 +219,74 @@ pub fn parts(mut children: Children, environment: &Environment) -> Parts {
     parts
 }
 
-/// A cluster may have thousands of these, most of which differ only in their names and roots. So they are built without
-/// their unit, and equal ones only once.
-fn gateways_of_units(cells: impl Iterator<Item = MultiCell>, environment: &Environment) -> Parts {
-    let (mut parts, mut known) = (Parts::new(), Vec::<(MultiCell, Rc<Manifest>)>::new());
-    for mut cell in cells {
-        let Some(unit) = cell.spec.unit.take() else { continue };
-        let own_root = unit.names("").root("");
-        for topology in [&mut cell.spec.global_topology, &mut cell.spec.topology] {
-            topology.root_path = topology.root_path.replace(&own_root, "");
+/// Adds the parts of children that belong to a shard. A cluster may have thousands, most of which differ only in their
+/// names and roots. So they come without these, and equal ones are built only once.
+fn add_shared<K: Build + HasSpec<Spec: PartialEq>>(
+    parts: &mut Parts,
+    section: ChildKind,
+    children: impl Iterator<Item = (ShardName, K)>,
+    environment: &Environment,
+) {
+    type Objects = Vec<(Part, Rc<Manifest>)>;
+    let mut known: Vec<(K, Objects)> = Vec::new();
+    for (shard, child) in children {
+        let age = known.iter().rev().take(RECENT).position(|(other, _)| other.spec() == child.spec());
+        if age.is_none() {
+            let built = child.workloads(environment).into_iter();
+            known.push((
+                child,
+                built.filter_map(|manifest| Some((Part::of(&manifest)?, Rc::new(manifest)))).collect(),
+            ));
         }
-        let Unit { database, table_group, shard: range } = *unit;
-        let part = Part::Component {
-            name: Component::MultiGateway.as_str(),
-            cell: Some(cell.spec.cell.clone()),
-            unit: Some(ShardName { database, table_group, range }),
-        };
-        let equal = known.iter().rfind(|(other, _)| other.spec == cell.spec);
-        let manifest = equal.map(|(_, manifest)| Rc::clone(manifest)).or_else(|| {
-            let manifest = Rc::new(cell.workloads(environment).pop()?);
-            known.push((cell, Rc::clone(&manifest)));
-            Some(manifest)
-        });
-        parts.extend(manifest.map(|manifest| (part, Built { section: ChildKind::MultiCell, manifest })));
+        for (part, manifest) in &known[known.len() - 1 - age.unwrap_or(0)].1 {
+            parts.insert(part.in_shard(shard.clone()), Built { section, manifest: Rc::clone(manifest) });
+        }
     }
-    parts
+}
+
+fn any_unit() -> Unit {
+    Unit {
+        database: ANY_DATABASE.to_owned(),
+        table_group: defaults::TABLE_GROUP.to_owned(),
+        shard: defaults::ALL_KEYS.to_owned(),
+    }
+}
+
+/// Removes the name of a unit from roots, and returns it.
+fn take_name<const N: usize>(unit: Unit, topologies: [&mut TopologyReference; N]) -> ShardName {
+    let own_root = unit.names("").root("");
+    for topology in topologies {
+        topology.root_path = topology.root_path.replace(&own_root, "");
+    }
+    ShardName { database: unit.database, table_group: unit.table_group, range: unit.shard }
+}
+
+fn nameless_cell(mut cell: MultiCell) -> Option<(ShardName, MultiCell)> {
+    let unit = *cell.spec.unit.take()?;
+    Some((take_name(unit, [&mut cell.spec.global_topology, &mut cell.spec.topology]), cell))
+}
+
+fn nameless_orch(mut orch: MultiOrch) -> Option<(ShardName, MultiOrch)> {
+    let unit = *orch.spec.unit.replace(Box::new(any_unit()))?;
+    orch.spec.databases.fill(ANY_DATABASE.to_owned());
+    Some((take_name(unit, [&mut orch.spec.global_topology]), orch))
+}
+
+fn nameless_shard(mut shard: MultiShard) -> (ShardName, MultiShard) {
+    let spec = &mut shard.spec;
+    let name = take_name(Unit::of(&spec.names()), [&mut spec.global_topology]);
+    if spec.password.secret_key_ref.name == names::password(&spec.cluster, &spec.database) {
+        spec.password.secret_key_ref.name.clear();
+    }
+    let any = any_unit();
+    (spec.database, spec.table_group, spec.shard) = (any.database, any.table_group, any.shard);
+    if let Some(record) = &mut spec.database_record {
+        (record.host, record.lead, record.shards) = (String::new(), None, Vec::new());
+    }
+    if let Some(from) = &mut spec.restore_from {
+        from.shard = None;
+    }
+    (name, shard)
 }
 
 /// The parts that the cluster manages after the update.

@@ -1,4 +1,5 @@
 mod approval;
+mod fields;
 mod roots;
 
 use generators::admissible;

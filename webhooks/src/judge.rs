@@ -53,6 +53,8 @@ pub fn cluster(
         advice = noise::news(sorted.extend(found, before), old, cx.lookup);
         if let Some(old) = old.filter(|_| sorted.errors.is_empty()) {
             consequences = judge_change(&old.object, &new.object, cx, &mut sorted.errors);
+        } else if sorted.errors.is_empty() {
+            sorted.errors.extend(changes::unapproved_creation(&new.object, cx.lookup));
         }
     }
     let mut report = sorted.report(new, consequences, advice);
@@ -69,12 +71,14 @@ fn judge_change(
     cx: &Context<'_>,
     errors: &mut Vec<Located>,
 ) -> Vec<String> {
-    let mut lines = cx.impact.map(|impact| impact.consequences(old, new, cx.lookup)).unwrap_or_default();
-    if old.spec.changes.is_some() || new.spec.changes.is_some() {
-        let plan = cx.impact.map(|impact| impact.plan(old, new)).unwrap_or_default();
-        errors.extend(changes::unapproved(old, new, &plan));
-        lines.extend(changes::delay(old, new, &plan, cx.lookup));
-    }
+    let plan = cx.impact.map(|impact| impact.assess(old, new, cx.lookup)).unwrap_or_default();
+    errors.extend(changes::unapproved(old, new, &plan, cx.lookup));
+    let mut lines = plan.lines;
+    lines.extend(changes::delay(old, new, plan.needs_window, cx.lookup));
+    lines.extend(plan.is_incomplete.then(|| {
+        "what runs or waits is unknown here, so more may happen; to see it, use kubectl multigres plan"
+            .to_owned()
+    }));
     lines
 }
 

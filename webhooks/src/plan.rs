@@ -28,8 +28,13 @@ const STORED: [&str; 17] = [
     "/workloadRevision",
 ];
 
-/// The id of the plan that leads from one spec to another, both with their defaults.
+/// The id of the plan that leads from one spec to another, both with their defaults, and keeps all volumes.
 pub fn id(old: &MultigresClusterSpec, new: &MultigresClusterSpec) -> String {
+    id_of_plan(old, new, false)
+}
+
+/// Like [`id`]. A plan that deletes volumes has another id than the same change of fields that keeps them.
+pub fn id_of_plan(old: &MultigresClusterSpec, new: &MultigresClusterSpec, deletes_volumes: bool) -> String {
     let specs = [old, new].map(|spec| json!(spec));
     let [old, new] = specs.each_ref().map(|spec| {
         let mut fields = BTreeMap::new();
@@ -37,6 +42,9 @@ pub fn id(old: &MultigresClusterSpec, new: &MultigresClusterSpec) -> String {
         fields
     });
     let mut digest = Sha256::new();
+    if deletes_volumes {
+        digest.update("deletes volumes");
+    }
     for path in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
         let (was, is) = (old.get(path), new.get(path));
         if was != is {

@@ -16,10 +16,12 @@ mod conflicts;
 mod connection_limits;
 mod connections;
 mod corrections;
+mod cutovers;
 mod default_database;
 pub(crate) mod deletion_protection;
 mod etcd_members;
 mod etcd_version;
+mod extensions;
 mod forced_rollouts;
 mod ignored_settings;
 mod images;
@@ -51,6 +53,7 @@ mod restores;
 mod schedule_slips;
 mod schedules;
 mod shared_gateways;
+mod sources;
 mod standalone;
 mod standby_limits;
 mod statement_timeouts;
@@ -62,6 +65,7 @@ mod topology_moves;
 mod units;
 mod unpausing;
 mod volumes;
+mod window_slips;
 mod workload_revision;
 
 use multigres_crds::v1alpha1::MultigresClusterSpec;
@@ -83,6 +87,11 @@ pub(crate) fn for_cluster(
 ) -> &'static RuleSet {
     static SIZE: Lazy<RuleSet> = Lazy::new(|| RuleSet::of([&units::C33]));
     if units::is_too_large(new, old) { &SIZE } else { all() }
+}
+
+/// True if a new cluster with this spec would have too many children.
+pub fn is_too_large(spec: &MultigresClusterSpec) -> bool {
+    units::is_too_large(spec, None)
 }
 
 /// The rules that refuse objects.
@@ -178,6 +187,8 @@ pub const RULES: &[Rule] = &[
     imports::I01,
     imports::I02,
     imports::I03,
+    imports::I05,
+    sources::I06,
     parameters::P01,
     parameters::P02,
     parameters::P03,
@@ -208,6 +219,7 @@ pub const WARNINGS: &[Rule] = &[
     units::W34,
     logins::L04,
     logins::L03,
+    cutovers::W60,
     imports::I04,
     forced_rollouts::W19,
     lost_instances::W22,
@@ -217,6 +229,7 @@ pub const WARNINGS: &[Rule] = &[
     images::W01,
     own_images::W26,
     initdb::W42,
+    extensions::W47,
     multigres_version::W37,
     connections::W43,
     workload_revision::W46,
@@ -232,6 +245,7 @@ pub const WARNINGS: &[Rule] = &[
     schedules::B08,
     schedules::B09,
     schedule_slips::B10,
+    window_slips::W48,
     ignored_settings::W04,
     connections::W44,
     renames::W12,

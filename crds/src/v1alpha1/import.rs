@@ -46,6 +46,12 @@ impl ImportFrom {
         self.is_logical() && self.cutover == Some(true)
     }
 
+    /// True if this makes a source read-only, and the former settings did not.
+    pub fn starts_cutover(&self, former: Option<&Self>) -> bool {
+        self.cuts_over()
+            && !former.is_some_and(|former| former.cuts_over() && former.request() == self.request())
+    }
+
     /// Cluster and database of the source, given those of the new database. None if a Secret names the source.
     pub fn source<'a>(&'a self, cluster: &'a str, database: &'a str) -> Option<(&'a str, &'a str)> {
         let names =

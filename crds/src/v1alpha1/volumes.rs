@@ -101,6 +101,13 @@ pub enum Retention {
 }
 
 impl Retention {
+    /// What happens to the volumes of a part that runs with this policy, if it leaves a spec with that one. They are
+    /// deleted only if both say so.
+    #[must_use]
+    pub fn on_leaving(self, spec: Self) -> Self {
+        if spec == Self::Delete { self } else { Self::Retain }
+    }
+
     /// The Kubernetes spelling.
     pub fn as_str(self) -> &'static str {
         match self {

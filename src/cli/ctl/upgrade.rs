@@ -138,9 +138,8 @@ async fn cut_over(session: &Session, name: &str, database: &str) -> anyhow::Resu
     }
     let templates = new.spec.databases.as_ref().map(|databases| &databases.templates);
     let mut patch = json!({ "spec": { "databases": { "templates": templates } } });
-    if old.spec.changes.as_ref().is_some_and(|changes| changes.approval.is_some()) {
-        patch["metadata"] = json!({ "annotations": { APPROVE: plan::id(&old.spec, &new.spec) } });
-    }
+    // The source may demand approval, even if this cluster does not.
+    patch["metadata"] = json!({ "annotations": { APPROVE: plan::id(&old.spec, &new.spec) } });
     let (_, consequences) = change::merge::<MultigresCluster>(session, name, patch).await?;
     Ok(change::print_consequences(&consequences)?)
 }

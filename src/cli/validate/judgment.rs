@@ -13,6 +13,7 @@ use multigres_webhooks::engine::child::ChildObject;
 use multigres_webhooks::fast::json;
 use multigres_webhooks::knowledge::lookup::{Known, Lookup};
 use multigres_webhooks::report::{self, Cause, Reason, Report};
+use multigres_webhooks::rules::is_too_large;
 use multigres_webhooks::{defaulting, document, judge};
 use serde::Serialize;
 use serde_json::Value;
@@ -303,7 +304,16 @@ fn cluster(new: &Value, old: Option<&Value>) -> Result<Report, Cause> {
     let new = defaulted(new, old.as_ref());
     let impact = ImpactCalculator { environment: Environment::default() };
     let cx = judge::Context { lookup: &OnlyTime, impact: Some(&impact) };
-    document::decode(&new, old.as_ref(), Strictness::Offline, |new, old| judge::cluster(new, old, &cx))
+    document::decode::<MultigresCluster, _>(&new, old.as_ref(), Strictness::Offline, |new, old| {
+        if !old.is_some_and(|old| is_too_large(&old.object.spec)) {
+            return judge::cluster(new, old, &cx);
+        }
+        let mut found = judge::cluster(new, None, &cx);
+        let message =
+            "the old manifest has too many shards (C33), so this one is checked as a new cluster".to_owned();
+        found.warnings.insert(0, report::Warning { rule: None, field: None, message });
+        found
+    })
 }
 
 fn backup(new: &Value, old: Option<&Value>) -> Result<Report, Cause> {

@@ -54,7 +54,8 @@ proptest! {
             (Approval::Destructive, Severity::Destructive)
         };
         let harm = harm(&old, &new);
-        let plan = ImpactCalculator { environment: Environment::default() }.plan(&old, &new);
+        let Plan { added: plan, deletes_volumes, .. } =
+            ImpactCalculator { environment: Environment::default() }.assess(&old, &new, &Offline);
         prop_assert!(plan.first().map_or(Severity::Harmless, |worst| worst.severity) >= harm, "{:?}: {:#?}", harm, plan);
 
         let others = refusals(&old, &new);
@@ -62,7 +63,8 @@ proptest! {
             cluster.spec.changes = Some(Box::new(ChangePolicy { approval: Some(approval), ..ChangePolicy::default() }));
         }
         prop_assert!(harm < least || !refusals(&old, &new).is_empty());
-        new.metadata.annotations.get_or_insert_default().insert(APPROVE.to_owned(), plan::id(&old.spec, &new.spec));
+        let id = plan::id_of_plan(&old.spec, &new.spec, deletes_volumes);
+        new.metadata.annotations.get_or_insert_default().insert(APPROVE.to_owned(), id);
         prop_assert_eq!(refusals(&old, &new), others);
     }
 }

@@ -154,10 +154,31 @@ pub const CREATED: &[Warned] = &[
         |c| c["spec"]["backup"] = json!({"retention": {"full": 14}}),
     ),
     (
+        "W60",
+        |c| {
+            let from = json!({"method": "Logical", "secretRef": {"name": "old"}, "cutover": true});
+            imports::set(c, "importFrom", from);
+        },
+        "\"short\": its source becomes read-only after the copy",
+        |c| imports::set(c, "importFrom", json!({"method": "Logical", "secretRef": {"name": "old"}})),
+    ),
+    (
         "I04",
         |c| imports::set(c, "importFrom", json!({"secretRef": {"name": "old"}})),
         "\"short\": a dump misses later writes",
         nothing,
+    ),
+    (
+        "W47",
+        |c| imports::set(c, "extensions", json!([{"name": "uuid_ossp"}])),
+        "is not in the image; did you mean \"uuid-ossp\"?",
+        |c| imports::set(c, "extensions", json!([{"name": "uuid-ossp"}])),
+    ),
+    (
+        "W48",
+        |c| c["spec"]["changes"] = json!({"windows": [{"cron": "0 19 1-7 * 3", "duration": "4h"}]}),
+        "opens if either day matches",
+        |c| c["spec"]["changes"] = json!({"windows": [{"cron": "0 19 * * Wed#1", "duration": "4h"}]}),
     ),
     (
         "W42",

@@ -1,6 +1,6 @@
 //! Computes the consequences of a change before it happens.
 
-use multigres_crds::v1alpha1::MultigresCluster;
+use multigres_crds::v1alpha1::{MultigresCluster, MultigresClusterStatus};
 
 use super::lookup::{Lookup, Offline};
 
@@ -22,6 +22,32 @@ pub struct Consequence {
     pub severity: Severity,
     /// One line for people.
     pub text: String,
+}
+
+/// What an update does.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Plan {
+    /// The lines that announce it.
+    pub lines: Vec<String>,
+    /// The consequences that no earlier update has announced, the most disruptive first. Only these need approval.
+    pub added: Vec<Consequence>,
+    /// True if a consequence is of a kind that waits for a window.
+    pub needs_window: bool,
+    /// True if the retention policy lets an added consequence delete volumes.
+    pub deletes_volumes: bool,
+    /// True if further consequences depend on children that are unknown.
+    pub is_incomplete: bool,
+}
+
+/// True if the operator has seen the spec of a cluster, or if it is only a manifest.
+pub fn is_observed(cluster: &MultigresCluster) -> bool {
+    cluster.status.as_ref().and_then(|status| status.observed_generation) == cluster.metadata.generation
+}
+
+/// True if a pause or a window keeps the spec of a cluster from its children.
+pub fn is_held(cluster: &MultigresCluster) -> bool {
+    cluster.spec.paused == Some(true)
+        || cluster.status.as_ref().is_some_and(MultigresClusterStatus::has_waiting_changes)
 }
 
 /// Number of consequences that are listed. Further ones are only counted.
@@ -53,5 +79,12 @@ pub trait Impact: Send + Sync + 'static {
     fn plan(&self, old: &MultigresCluster, new: &MultigresCluster) -> Vec<Consequence> {
         let lines = self.consequences(old, new, &Offline).into_iter();
         lines.map(|text| Consequence { severity: Severity::Disruptive, text }).collect()
+    }
+
+    /// Everything that admission needs to know about an update, also from the children that run.
+    fn assess(&self, old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Plan {
+        let added = self.plan(old, new);
+        let needs_window = added.iter().any(|one| one.severity >= Severity::Disruptive);
+        Plan { lines: self.consequences(old, new, lookup), added, needs_window, ..Plan::default() }
     }
 }

@@ -3,6 +3,8 @@
 //! A cluster adopts an existing child with its name if nobody controls it. Changes to the child are announced. If a
 //! field would have to change that is immutable, the cluster is refused.
 
+mod returns;
+
 use std::collections::{HashMap, HashSet};
 
 use multigres_crds::kind::{ChildKind, Kind};
@@ -27,10 +29,12 @@ const TOLD: usize = 5;
 
 rule!(
     /// A cluster adopts an existing child only if the child is its own and no immutable field would have to change.
+    /// The same holds for a database or a pool that returns while its removal waits.
     U10 = cluster: adoptions
 );
 
 fn adoptions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    returns::check(cx, report);
     let found = existing(cx);
     if found.is_empty() {
         return;

@@ -1,5 +1,6 @@
 //! Rules for changes that need approval, or wait for a window.
 
+use k8s_openapi::jiff::SignedDuration;
 use kube::ResourceExt;
 use multigres_crds::labels::APPROVE;
 use multigres_crds::v1alpha1::{Approval, MultigresCluster, MultigresClusterStatus};
@@ -8,10 +9,11 @@ use multigres_crds::window;
 use crate::document::path::{FieldPath, Path};
 use crate::engine::findings::{Located, Reporter};
 use crate::engine::rule::{ClusterContext, Guard, rule};
-use crate::knowledge::impact::{Consequence, Severity, readable};
+use crate::knowledge::impact::{Plan, Severity, readable};
 use crate::knowledge::lookup::{Known, Lookup};
 use crate::plan;
 use crate::report::{Cause, Reason, quote};
+use crate::rules::cutovers;
 use crate::rules::schedules::legal_time;
 
 rule!(
@@ -38,28 +40,52 @@ fn legal_windows(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 pub(crate) const U21: Guard = Guard::new(
     "U21",
     "With `changes.approval`, an update that is as severe, or that lowers the level, must set the annotation \
-     `multigres.com/approve` to the id of its plan.",
+     `multigres.com/approve` to the id of its plan. So must a cutover from a cluster with the level `Disruptive`.",
 );
 
 /// The error for an update that needs approval, and has none. The stricter level of the two specs applies.
 pub(crate) fn unapproved(
     old: &MultigresCluster,
     new: &MultigresCluster,
-    plan: &[Consequence],
+    plan: &Plan,
+    lookup: &dyn Lookup,
 ) -> Option<Located> {
     let [was, is] = [old, new].map(|cluster| {
         cluster.spec.changes.as_ref().and_then(|changes| changes.approval).unwrap_or_default()
     });
-    let least = match was.max(is) {
-        Approval::None => return None,
-        Approval::Destructive => Severity::Destructive,
-        Approval::Disruptive => Severity::Disruptive,
+    let is_severe = |severity: Severity| match was.max(is) {
+        Approval::None => false,
+        Approval::Destructive => severity >= Severity::Destructive,
+        Approval::Disruptive => severity >= Severity::Disruptive,
     };
     let lowered =
         (is < was).then(|| format!("changes.approval is lowered from {} to {}", was.as_str(), is.as_str()));
-    let needs_it = lowered.is_some() || plan.iter().any(|consequence| consequence.severity >= least);
-    let id = needs_it.then(|| plan::id(&old.spec, &new.spec))?;
-    let [before, given] = [old, new].map(|cluster| cluster.annotations().get(APPROVE));
+    let mut lines: Vec<String> =
+        lowered.into_iter().chain(cutovers::guarded(Some(old), new, lookup)).collect();
+    if lines.is_empty() && !plan.added.iter().any(|consequence| is_severe(consequence.severity)) {
+        return None;
+    }
+    lines.extend(readable(plan.added.iter().cloned()));
+    let id = plan::id_of_plan(&old.spec, &new.spec, plan.deletes_volumes);
+    refusal(old.annotations().get(APPROVE), new, &id, &lines)
+}
+
+/// The error for a new cluster whose cutover lacks the approval that its source demands.
+pub(crate) fn unapproved_creation(new: &MultigresCluster, lookup: &dyn Lookup) -> Option<Located> {
+    let lines = cutovers::guarded(None, new, lookup);
+    if lines.is_empty() {
+        return None;
+    }
+    let mut without = new.spec.clone();
+    for database in without.databases.iter_mut().flat_map(|databases| &mut databases.templates) {
+        database.spec.import_from = None;
+    }
+    refusal(None, new, &plan::id(&without, &new.spec), &lines)
+}
+
+/// The error, unless the annotation changes from `before` to this id.
+fn refusal(before: Option<&String>, new: &MultigresCluster, id: &str, lines: &[String]) -> Option<Located> {
+    let given = new.annotations().get(APPROVE);
     let problem = match given {
         Some(given) if *given == id && before != Some(given) => return None,
         Some(given) if *given == id => {
@@ -69,7 +95,6 @@ pub(crate) fn unapproved(
         Some(given) if before != Some(given) => format!("{} approves another change than this one", quote(given)),
         _ => "this change needs approval".to_owned(),
     };
-    let lines: Vec<String> = lowered.into_iter().chain(readable(plan.iter().cloned())).collect();
     let message = format!(
         "{problem}. Its consequences: {}. To approve them, add this annotation in the same update: {APPROVE}: \"{id}\"",
         lines.join("; ")
@@ -86,13 +111,25 @@ pub(crate) fn unapproved(
 pub(crate) fn delay(
     old: &MultigresCluster,
     new: &MultigresCluster,
-    plan: &[Consequence],
+    is_disruptive: bool,
     lookup: &dyn Lookup,
 ) -> Option<String> {
-    let (policy, Known::Yes(now)) = (new.spec.changes.as_ref()?, lookup.now()) else { return None };
-    let is_disruptive = plan.iter().any(|consequence| consequence.severity >= Severity::Disruptive);
     let others_wait = old.status.as_ref().is_some_and(MultigresClusterStatus::has_waiting_changes);
-    policy.next_window(now).filter(|_| is_disruptive || others_wait)?;
+    if !is_disruptive && !others_wait {
+        return None;
+    }
+    let Known::Yes(now) = lookup.now() else { return None };
+    let mut policy = new.spec.changes.as_deref().cloned().unwrap_or_default();
+    if policy.next_window(now).is_none() {
+        return (others_wait && new.spec.paused != Some(true))
+            .then(|| "the changes that have waited for a window start at once".to_owned());
+    }
+    // A manifest has no status to say that its `startAt` has had its effect.
+    if old.status.is_none() && old.spec.changes.as_ref().is_some_and(|old| old.start_at == policy.start_at) {
+        policy.start_at = None;
+    }
+    let is_ahead =
+        policy.start_at.as_ref().is_some_and(|at| at.0.duration_since(now) > SignedDuration::from_mins(15));
     Some(match policy.awaited_by_update(old.status.as_ref(), now) {
         Some(start) => format!(
             "this change {} for the window of {}; to start it now, use kubectl multigres proceed",
@@ -100,7 +137,8 @@ pub(crate) fn delay(
             window::display(start)
         ),
         None if policy.is_start_requested(old.status.as_ref()) => {
-            "this change starts at once, because changes.startAt is new".to_owned()
+            let advice = if is_ahead { "; to start later, add a window instead" } else { "" };
+            format!("this change starts at once, because changes.startAt is new{advice}")
         }
         None => "this change starts at once, outside of the windows, because the cluster needs a repair"
             .to_owned(),
@@ -113,6 +151,8 @@ mod tests {
 
     use super::*;
     use crate::engine::testing::{Recorded, create};
+    use crate::knowledge::impact::Consequence;
+    use crate::knowledge::lookup::Offline;
     use crate::testing::{edit, edited, small};
 
     #[test]
@@ -139,8 +179,8 @@ mod tests {
         from_value(edited(small(), &edits)).unwrap()
     }
 
-    fn of(severity: Severity) -> [Consequence; 1] {
-        [Consequence { severity, text: "3 pods restart".to_owned() }]
+    fn of(severity: Severity) -> Plan {
+        Plan { added: vec![Consequence { severity, text: "3 pods restart".to_owned() }], ..Plan::default() }
     }
 
     #[test]
@@ -159,7 +199,11 @@ mod tests {
             ("Destructive", "None", Harmless, true),
         ] {
             let [old, new] = [was, is].map(|level| cluster(json!({"approval": level}), None));
-            assert_eq!(unapproved(&old, &new, &of(severity)).is_some(), needs_it, "{was} {is} {severity:?}");
+            assert_eq!(
+                unapproved(&old, &new, &of(severity), &Offline).is_some(),
+                needs_it,
+                "{was} {is} {severity:?}"
+            );
         }
     }
 
@@ -180,7 +224,8 @@ mod tests {
             (id, id, Some("was set before this change")),
         ] {
             let [old, new] = update(before, given);
-            let message = unapproved(&old, &new, &of(Severity::Disruptive)).map(|error| error.cause.message);
+            let message =
+                unapproved(&old, &new, &of(Severity::Disruptive), &Offline).map(|error| error.cause.message);
             assert_eq!(message.is_some(), expected.is_some(), "{before:?} {given:?}");
             if let Some((message, expected)) = message.zip(expected) {
                 let line = format!("multigres.com/approve: \"{}\"", id.unwrap());
@@ -193,20 +238,23 @@ mod tests {
     #[test]
     fn only_a_disruption_outside_of_the_windows_is_said_to_wait() {
         let cluster = cluster(json!({"windows": [{"cron": "0 2 * * 0", "duration": "4h"}]}), None);
-        let told = |now: &str, severity| {
+        let told = |now: &str, is_disruptive: bool| {
             let lookup = Recorded { now: Some(now.parse().unwrap()), ..Recorded::default() };
-            delay(&cluster, &cluster, &of(severity), &lookup)
+            delay(&cluster, &cluster, is_disruptive, &lookup)
         };
-        let waits = told("2027-01-01T12:00:00Z", Severity::Disruptive).unwrap();
+        let waits = told("2027-01-01T12:00:00Z", true).unwrap();
         assert!(waits.starts_with("this change waits for the window of Sun 2027-01-03 02:00 UTC"), "{waits}");
-        assert_eq!(told("2027-01-01T12:00:00Z", Severity::Harmless), None);
-        assert_eq!(told("2027-01-03T03:00:00Z", Severity::Destructive), None);
+        assert_eq!(told("2027-01-01T12:00:00Z", false), None);
+        assert_eq!(told("2027-01-03T03:00:00Z", true), None);
 
         let old = MultigresCluster {
             status: from_value(json!({"changes": {"waiting": ["a"]}})).unwrap(),
             ..cluster
         };
         let lookup = Recorded { now: Some("2027-01-01T12:00:00Z".parse().unwrap()), ..Recorded::default() };
-        assert!(delay(&old, &old, &[], &lookup).unwrap().starts_with("this change may wait"));
+        assert!(delay(&old, &old, false, &lookup).unwrap().starts_with("this change may wait"));
+        let mut without = old.clone();
+        without.spec.changes = None;
+        assert!(delay(&old, &without, false, &lookup).unwrap().ends_with("start at once"));
     }
 }

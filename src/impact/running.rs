@@ -1,0 +1,164 @@
+//! Judges an update against the children that run. With a window, a pause or `managed: false`, these are not the
+//! children of the old spec.
+//!
+//! The way from them to the old spec was announced by earlier updates. So an update answers only for what it adds.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use k8s_openapi::jiff::SignedDuration;
+use kube::ResourceExt;
+use multigres_crds::kind::ChildKind;
+use multigres_crds::resolve::{self, ChildType, Children, section_is_managed};
+use multigres_crds::v1alpha1::{MultigresCluster, MultigresClusterSpec, Retention};
+use multigres_crds::with_child_type;
+use multigres_webhooks::knowledge::impact::{Plan, Severity, is_held, is_observed, readable};
+use multigres_webhooks::knowledge::lookup::{Known, Lookup};
+
+use super::changes::Changes;
+use super::{Consequence, DELETED, ImpactCalculator, KEPT, safeguards, typed};
+
+/// The plan of an update. Most updates follow from the two specs, and read no cache.
+pub fn plan(
+    calculator: &ImpactCalculator,
+    old: &MultigresCluster,
+    new: &MultigresCluster,
+    lookup: &dyn Lookup,
+) -> Plan {
+    // Otherwise, the children may be anywhere on their way to the old spec.
+    let stands_still = is_held(old) && old.status.is_some() && is_observed(old) && !is_due(old, lookup);
+    let (starts, raises) = (ends_hold(old, new, lookup), raises_policy(old, new));
+    let adopts = ChildKind::ALL
+        .into_iter()
+        .any(|kind| !section_is_managed(&old.spec, kind) && section_is_managed(&new.spec, kind));
+    let looks = stands_still || starts || raises || adopts || adds_parts(&old.spec, &new.spec);
+    let ways = if looks { from_running(calculator, old, new, lookup) } else { None };
+    let may_be_held =
+        is_held(old) || old.spec.changes.as_ref().is_some_and(|policy| !policy.windows.is_empty());
+    let is_incomplete = ways.is_none()
+        && (starts || adopts || (may_be_held && (raises || old.spec.changes != new.spec.changes)));
+
+    let mut added = if stands_still && ways.is_some() {
+        BTreeSet::new()
+    } else {
+        calculator.all(Changes::between(old, new), old, new)
+    };
+    let [earlier, mut whole] = ways.unwrap_or_default();
+    // If the specs and the cache disagree about volumes, they are not promised to stay.
+    let deletions = whole.iter().chain(&added).filter(|(_, text)| text.contains(DELETED));
+    let losses: HashSet<String> = deletions.map(|(_, text)| subject(text).to_owned()).collect();
+    for lines in [&mut added, &mut whole] {
+        lines.retain(|(_, text)| !(text.contains(KEPT) && losses.contains(subject(text))));
+    }
+    // To keep volumes after all needs no approval.
+    let spared: HashSet<String> = earlier.iter().map(|(_, text)| text.replace(DELETED, KEPT)).collect();
+    added.extend(whole.difference(&earlier).filter(|(_, text)| !spared.contains(text)).cloned());
+    added.extend(safeguards::given_up(old, new));
+
+    let mut told = added.clone();
+    // A new policy does not reach the parts that are leaving, which the user may expect.
+    told.extend(
+        whole
+            .iter()
+            .filter(|line| starts || !earlier.contains(*line) || (raises && line.1.contains(KEPT)))
+            .cloned(),
+    );
+    let needs_window =
+        told.iter().any(|(kind, _)| kind.severity() >= Severity::Disruptive && !kind.is_immediate());
+    let mut lines = readable(told.into_iter().map(typed));
+    if new.spec.paused == Some(true) && !lines.is_empty() {
+        lines.insert(0, "paused: no change takes effect until the cluster is unpaused".to_owned());
+    }
+    let deletes_volumes = added.iter().any(|(_, text)| text.contains(DELETED));
+    Plan {
+        lines,
+        added: added.into_iter().map(typed).collect(),
+        needs_window,
+        deletes_volumes,
+        is_incomplete,
+    }
+}
+
+/// The part that a line is about.
+fn subject(line: &str) -> &str {
+    line.split_once(':').map_or(line, |(subject, _)| subject)
+}
+
+/// True if the awaited window is open or about to open, so that the children may change at any moment.
+fn is_due(cluster: &MultigresCluster, lookup: &dyn Lookup) -> bool {
+    let Known::Yes(now) = lookup.now() else { return false };
+    let start = cluster.status.as_ref().and_then(|status| status.changes.as_ref()?.next_window.as_ref());
+    start.is_some_and(|start| start.0.duration_since(now) < SignedDuration::from_mins(1))
+}
+
+/// True if an update ends a pause, or the wait for a window.
+fn ends_hold(old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> bool {
+    let still_waits = || match (&new.spec.changes, lookup.now()) {
+        (Some(policy), Known::Yes(now)) => policy.awaited_by_update(old.status.as_ref(), now).is_some(),
+        (policy, _) => policy.is_some(),
+    };
+    is_held(old) && new.spec.paused != Some(true) && (old.spec.paused == Some(true) || !still_waits())
+}
+
+fn raises_policy(old: &MultigresCluster, new: &MultigresCluster) -> bool {
+    let [was, is] = [old, new].map(|cluster| resolve::retention(&cluster.spec));
+    [(was.deleted(), is.deleted()), (was.scaled(), is.scaled())]
+        .contains(&(Retention::Retain, Retention::Delete))
+}
+
+/// True if a cell or a pool enters the spec. It may still run from an earlier time.
+fn adds_parts(old: &MultigresClusterSpec, new: &MultigresClusterSpec) -> bool {
+    let pools = |spec: &MultigresClusterSpec| {
+        let mut names = HashSet::new();
+        for database in spec.databases.iter().flat_map(|databases| &databases.templates) {
+            for group in resolve::table_groups(&database.spec) {
+                names.extend(
+                    group.pools.iter().map(|pool| format!("{}/{}/{}", database.name, group.name, pool.name)),
+                );
+            }
+        }
+        names
+    };
+    new.cells.templates.iter().any(|cell| old.cells.templates.iter().all(|other| other.name != cell.name))
+        || (old.databases != new.databases && !pools(new).is_subset(&pools(old)))
+}
+
+/// The consequences of the old spec and of the new one for the children that run. None if these are unknown.
+fn from_running(
+    calculator: &ImpactCalculator,
+    old: &MultigresCluster,
+    new: &MultigresCluster,
+    lookup: &dyn Lookup,
+) -> Option<[BTreeSet<Consequence>; 2]> {
+    let Known::Yes(mut running) = lookup.controlled_children(old) else { return None };
+    let [before, after] = [old, new].map(resolve::children);
+    if let Known::Yes(all) = lookup.children(&old.namespace().unwrap_or_default(), &old.name_any()) {
+        adopt(&mut running, &after, &all);
+    }
+    // The cache may lack a child that was just created.
+    adopt(&mut running, &before, &before);
+    let earlier = calculator.all(Changes::of_children(running.clone(), before), old, old);
+    Some([earlier, calculator.all(Changes::of_children(running, after), old, new)])
+}
+
+/// Adds the wanted children that are missing, as they are among the `others`, unless they have a controller there.
+pub fn adopt(children: &mut Children, wanted: &Children, others: &Children) {
+    for kind in ChildKind::ALL {
+        with_child_type!(kind, K => adopt_kind::<K>(children, wanted, others));
+    }
+}
+
+fn adopt_kind<K: ChildType + Clone + 'static>(children: &mut Children, wanted: &Children, others: &Children) {
+    let is_free = |child: &&K| child.owner_references().iter().all(|owner| owner.controller != Some(true));
+    let mut free: HashMap<String, &K> =
+        others.all::<K>().filter(is_free).map(|child| (child.name_any(), child)).collect();
+    for child in children.all::<K>() {
+        free.remove(&child.name_any());
+    }
+    for child in wanted.all::<K>() {
+        if let Some(found) = free.remove(&child.name_any()) {
+            let mut adopted = found.clone().into_resolved();
+            adopted.meta_mut().clone_from(child.meta());
+            adopted.add_to(children);
+        }
+    }
+}

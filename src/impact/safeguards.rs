@@ -1,0 +1,50 @@
+//! Announces that an update gives up a protection of data, or an import. The children do not show this.
+
+use multigres_crds::resolve;
+use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, PROGRESSING, Retention, condition};
+use multigres_webhooks::knowledge::impact::{is_held, is_observed};
+
+use super::{Consequence, DELETED, Disruption};
+
+/// Lists what an update gives up.
+pub fn given_up(old: &MultigresCluster, new: &MultigresCluster) -> Vec<Consequence> {
+    let mut lines = Vec::new();
+    if old.spec.deletion_protection == Some(true) && new.spec.deletion_protection != Some(true) {
+        let line = "deletionProtection ends: the cluster can be deleted without approval";
+        lines.push((Disruption::GivenUp, line.to_owned()));
+    }
+    let scaled = [old, new].map(|cluster| resolve::retention(&cluster.spec).scaled());
+    if scaled == [Retention::Retain, Retention::Delete] && may_shrink(old) {
+        let line =
+            format!("whenScaled: if a pool is still shrinking, the volumes that leave it are {DELETED}");
+        lines.push((Disruption::GivenUp, line));
+    }
+    for DatabaseTemplate { name, spec } in
+        old.spec.databases.iter().flat_map(|databases| &databases.templates)
+    {
+        if spec.import_from.is_none()
+            || new.spec.database(name).is_none_or(|new| new.spec.import_from.is_some())
+        {
+            continue;
+        }
+        let import = old.status.as_ref().and_then(|status| status.databases.get(name)?.import.as_ref());
+        if old.status.is_none() {
+            let line = format!(
+                "database {name:?}: if its import has not ended, it is abandoned, which may need approval"
+            );
+            lines.push((Disruption::Released, line));
+        } else if import.is_none_or(|import| !import.step.is_final()) {
+            lines.push((
+                Disruption::GivenUp,
+                format!("database {name:?}: its unfinished import is abandoned"),
+            ));
+        }
+    }
+    lines
+}
+
+/// True unless all earlier changes have ended. A shard removes its instances one by one, long after its spec has changed.
+fn may_shrink(cluster: &MultigresCluster) -> bool {
+    let progress = cluster.status.as_ref().and_then(|status| condition(&status.conditions, PROGRESSING));
+    is_held(cluster) || !is_observed(cluster) || progress.is_some_and(|progress| progress.status != "False")
+}
