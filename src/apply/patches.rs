@@ -11,7 +11,7 @@ use super::{Applier, ApplyError, MANAGER, Version, is_gone, raw};
 use crate::build::Manifest;
 use crate::observe::{ObjectKey, Observed};
 
-/// Field of a StatefulSet that decides if the claims of removed pods are kept.
+/// Field of a StatefulSet or a child that decides if the claims of removed pods are kept.
 const RETENTION_POLICY: &str = "persistentVolumeClaimRetentionPolicy";
 
 impl Applier {
@@ -61,6 +61,18 @@ impl Applier {
             live = self.merge(&api, key, "pause", json!({ "spec": { "paused": true } })).await?;
         }
         Ok(Some(Version::of(&live)))
+    }
+
+    /// Makes a child keep its volumes when it is deleted. Changes nothing else.
+    pub async fn retain(
+        &self,
+        resource: &ApiResource,
+        key: &ObjectKey,
+        owner_uid: &str,
+    ) -> Result<(), ApplyError> {
+        self.verified.remove(owner_uid, key);
+        let patch = json!({ "spec": { RETENTION_POLICY: { "whenDeleted": Retention::Retain.as_str() } } });
+        self.merge(&self.api(resource, &key.namespace), key, "retain", patch).await.map(drop)
     }
 
     /// Gives a Service the labels and the selector of a manifest, in one request.

@@ -5,8 +5,11 @@ mod cell_etcd;
 mod internal_tls;
 mod kept_parts;
 mod lead;
+#[cfg(test)]
+mod series;
 mod shared_gateways;
 mod stalled;
+mod volumes;
 mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +28,7 @@ use multigres_planner::{Moment, Reason};
 use multigres_webhooks::knowledge::footprint::{Conflict, Neighbor};
 
 use super::child::objects::{Application, apply};
+use super::child::volumes::retention::Holder;
 use super::child::{finalizer, topology};
 use super::context::{Context, Error};
 use super::runtime::controller::Controlled;
@@ -100,7 +104,7 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     let mut troubles = conflicts(&cluster, &cx.cluster_index);
     let mut applied = Application::default();
     if paused(&cluster) {
-        applied = pause_children(&cx, &uid).await;
+        applied = pause_children(&cluster, &cx, &uid).await;
         troubles.append(&mut applied.troubles);
     } else if troubles.is_empty() {
         let waits = changes.as_ref().is_some_and(ChangesStatus::are_waiting);
@@ -168,11 +172,14 @@ fn conflicts(cluster: &MultigresCluster, cluster_index: &ClusterIndex) -> Vec<Tr
     older.filter_map(trouble).collect()
 }
 
-/// Pauses the children of a paused cluster, which is the only write in this state.
-async fn pause_children(cx: &Context, uid: &str) -> Application {
+/// Pauses the children of a paused cluster, and passes `Retain` on to them. Nothing else is written in this state.
+async fn pause_children(cluster: &MultigresCluster, cx: &Context, uid: &str) -> Application {
     let mut result = Application::default();
     for (key, _) in cx.objects.controlled_by(uid) {
         let Some(kind) = ChildKind::named(&key.kind) else { continue };
+        if let Some(child) = Holder::of(cx, &key) {
+            result.troubles.extend(volumes::lower(cluster, cx, kind, &child).await.err());
+        }
         match cx.applier.pause(&kind.resource(), &key, uid).await {
             Ok(version) => result.versions.extend(version.map(|version| (key, version))),
             Err(error) => result.troubles.push(Trouble::from(&error)),
@@ -217,6 +224,9 @@ async fn release_or_delete(
     let etcd_of = observed.labels.get(labels::CELL).filter(|_| kind == ChildKind::TopoServer);
     let is_managed =
         resolve::section_is_managed(&cluster.spec, etcd_of.map_or(kind, |_| ChildKind::MultiCell));
+    if is_managed && !volumes::may_delete(cluster, cx, kind, key).await? {
+        return Ok(());
+    }
     if let Some(cell) = etcd_of.filter(|_| is_managed) {
         cell_etcd::prepare(cluster, cx, cell).await?;
     }

@@ -42,6 +42,8 @@ pub struct Observed {
     pub job: Option<Box<JobRun>>,
     /// Details of a volume claim.
     pub claim: Option<Box<Claim>>,
+    /// For a claim or a StatefulSet, the uid of the object whose deletion would also delete data or backups there.
+    pub data_owner: Option<Box<str>>,
     /// Digest of the status, if the operator writes it. A cluster's status contains that of its children.
     pub status_digest: u64,
 }
@@ -80,6 +82,25 @@ impl Workload {
     }
 }
 
+/// See [`Observed::data_owner`]. A claim that a shard controls is only the workspace of a Job.
+fn data_owner(object: &Value) -> Option<&str> {
+    let metadata = &object["metadata"];
+    let holds_data = |owner: &&Value| {
+        owner["kind"] == "StatefulSet" || (owner["kind"] == "MultiShard" && owner["controller"] != true)
+    };
+    match object["kind"].as_str()? {
+        "PersistentVolumeClaim" => {
+            metadata["ownerReferences"].as_array()?.iter().find(holds_data)?["uid"].as_str()
+        }
+        "StatefulSet"
+            if object["spec"]["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] == "Delete" =>
+        {
+            metadata["uid"].as_str()
+        }
+        _ => None,
+    }
+}
+
 impl Observed {
     /// The cluster that controls the object. Empty if none does.
     pub fn cluster_in_control(&self) -> &str {
@@ -103,6 +124,7 @@ impl Observed {
             instance: (object["kind"] == "Pod").then(|| Box::new(Instance::project(object))),
             job: (object["kind"] == "Job").then(|| Box::new(JobRun::project(object))),
             claim: (object["kind"] == "PersistentVolumeClaim").then(|| Box::new(claim(object))),
+            data_owner: data_owner(object).map(Box::from),
             status_digest: status_digest(object),
         }
     }

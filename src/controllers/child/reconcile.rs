@@ -12,6 +12,7 @@ use multigres_planner::Reason;
 use super::finalizer::{self, Finalization};
 use super::objects::{Application, apply, prune_objects};
 use super::roots::{self, Standing};
+use super::volumes::retention::Holder;
 use super::wanted::Wanted;
 use super::{Child, Report, StatusParts, pods, startup_secrets};
 use crate::build::Manifest;
@@ -19,6 +20,7 @@ use crate::controllers::context::{Context, Error};
 use crate::controllers::runtime::controller::Controlled;
 use crate::controllers::runtime::intervals::cache_poll;
 use crate::events::EventReason;
+use crate::observe::ObjectKey;
 use crate::status::{Circumstances, ConditionState, Survey, Trouble, child_conditions, conditions};
 use crate::topology::RecordWrite;
 
@@ -39,6 +41,8 @@ pub struct Pass<'a> {
     /// Tells if the topology record was created, updated or left as it was.
     pub record: RecordWrite,
     standing: Standing,
+    /// False while the deletion of an object could take volumes along that must stay.
+    may_prune: bool,
 }
 
 impl Pass<'_> {
@@ -59,7 +63,9 @@ impl Pass<'_> {
         let mut troubles = mem::take(&mut self.result.troubles);
         self.result = apply(child, cx, &self.wanted.manifests).await;
         troubles.append(&mut self.result.troubles);
-        troubles.extend(prune_objects(cx, &self.wanted, child.uid_str()).await);
+        if self.may_prune {
+            troubles.extend(prune_objects(cx, &self.wanted, child.uid_str()).await);
+        }
         if let Some(trouble) = unrecorded {
             troubles.insert(if is_stopped { 0 } else { troubles.len() }, trouble);
         }
@@ -79,13 +85,19 @@ async fn reconcile<K: Child>(child: &K, cx: &Arc<Context>) -> Result<Option<Dura
     }
     let built = child.manifests(cx);
     let standing = if child.paused() { Standing::Owner } else { roots::claim(child, cx).await };
+    let unsecured = match Holder::of(cx, &ObjectKey::of(child)) {
+        Some(holder) => holder.secure(cx).await.err(),
+        None => None,
+    };
     let mut pass = Pass {
         built: &built,
         wanted: Wanted::all(&built),
         result: Application::default(),
         record: RecordWrite::Unchanged,
         standing,
+        may_prune: unsecured.is_none(),
     };
+    pass.result.troubles.extend(unsecured);
     let (findings, mut report) = child.pass(cx, &mut pass).await;
     let Application { troubles, immutable, uncached, .. } = pass.result;
     // Others may write the objects of a paused child, so the cache may never show the operator's last write.

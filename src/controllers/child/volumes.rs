@@ -3,6 +3,7 @@
 //! simply grown. Only bound claims can grow, so the others follow once they are bound.
 
 mod detach;
+pub mod retention;
 mod unbound;
 
 use k8s_openapi::api::apps::v1::StatefulSet;

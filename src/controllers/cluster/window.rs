@@ -4,6 +4,7 @@
 //! returns as it was. A change that has begun is not stopped by the end of its window.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -12,26 +13,45 @@ use kube::ResourceExt;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{self, ChildType, Children};
 use multigres_crds::v1alpha1::{
-    ChangePolicy, ChangesStatus, Connection, DatabaseRole, MultiShardSpec, MultigresCluster, ShardPool,
-    VolumeClaimTemplate,
+    ChangePolicy, ChangesStatus, Connection, DatabaseRole, MultiShardSpec, MultigresCluster, RetentionPolicy,
+    ShardPool, VolumeClaimTemplate,
 };
 use multigres_crds::{children_by, labels};
 use multigres_webhooks::knowledge::impact::{Severity, readable};
 
 use super::kept_parts;
+use crate::build::Environment;
 use crate::controllers::context::Context;
-use crate::impact::ImpactCalculator;
+use crate::impact::{ImpactCalculator, adopt};
 
 /// Replaces the desired children by those that may be applied now, and returns the status of the changes.
 pub fn hold(cluster: &MultigresCluster, cx: &Context, children: &mut Children) -> Option<ChangesStatus> {
+    let running = |wanted: &Children| {
+        let mut existing = cx.stores.controlled_children(cluster);
+        let all =
+            children_by!(K => cx.stores.of::<K>().of_cluster(cluster).into_iter().map(Arc::unwrap_or_clone));
+        adopt(&mut existing, wanted, &all);
+        existing
+    };
+    decide(cluster, running, &cx.environment, cx.clock.now().0, children)
+}
+
+/// The decision of [`hold`]. `running` gives the children that the cluster controls, or adopts for the desired ones.
+pub fn decide(
+    cluster: &MultigresCluster,
+    running: impl FnOnce(&Children) -> Children,
+    environment: &Environment,
+    now: Timestamp,
+    children: &mut Children,
+) -> Option<ChangesStatus> {
     let policy = cluster.spec.changes.as_ref().filter(|policy| !policy.windows.is_empty())?;
     let recorded = cluster.status.as_ref().and_then(|status| status.changes.clone());
     if super::paused(cluster) {
         return recorded.map(|recorded| ChangesStatus { waiting: Vec::new(), next_window: None, ..recorded });
     }
-    if let Some(start) = awaited(cluster, policy, cx.clock.now().0) {
-        let held = meanwhile(cluster, &cx.stores.controlled_children(cluster), children);
-        let calculator = ImpactCalculator { environment: cx.environment.clone() };
+    if let Some(start) = awaited(cluster, policy, now) {
+        let held = meanwhile(cluster, &running(children), children);
+        let calculator = ImpactCalculator { environment: environment.clone() };
         let mut waiting = calculator.between(held.clone(), children.clone(), cluster);
         waiting.retain(|consequence| consequence.severity >= Severity::Disruptive);
         if !waiting.is_empty() {
@@ -60,15 +80,19 @@ fn awaited(cluster: &MultigresCluster, policy: &ChangePolicy, now: Timestamp) ->
 /// The existing children with the changes that cannot wait and disrupt nothing, and those that are missing.
 fn meanwhile(cluster: &MultigresCluster, existing: &Children, wanted: &Children) -> Children {
     let mut held = children_by!(K => existing_and_missing::<K>(cluster, existing, wanted));
-    // Also a part that leaves the spec must have the policy by then, or its volumes would follow the former one.
+    // Any part may be about to leave with the promise that its volumes stay. So `whenDeleted` is only lowered.
     let policy = resolve::retention(&cluster.spec);
+    let lower = |own: &mut RetentionPolicy| {
+        *own = RetentionPolicy { when_deleted: Some(own.deleted().on_leaving(policy.deleted())), ..policy };
+    };
     for etcd in held.topo_server.iter_mut().chain(&mut held.cell_topo_servers) {
-        etcd.spec.persistent_volume_claim_retention_policy = policy;
+        lower(&mut etcd.spec.persistent_volume_claim_retention_policy);
     }
     for shard in &mut held.shards {
-        shard.spec.persistent_volume_claim_retention_policy = policy;
-        if let Some(wanted) = wanted.shards.iter().find(|wanted| wanted.metadata.name == shard.metadata.name)
-        {
+        lower(&mut shard.spec.persistent_volume_claim_retention_policy);
+        let wanted = wanted.shards.iter().find(|wanted| wanted.metadata.name == shard.metadata.name);
+        advance_import(&mut shard.spec, wanted.map(|wanted| &wanted.spec));
+        if let Some(wanted) = wanted {
             advance(&mut shard.spec, &wanted.spec);
         }
     }
@@ -143,6 +167,17 @@ fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
     shard.replace_lost_instances = wanted.replace_lost_instances;
 }
 
+/// Of an import, only a new cutover waits. One that the spec no longer asks for is withdrawn, also with its database.
+fn advance_import(shard: &mut MultiShardSpec, wanted: Option<&MultiShardSpec>) {
+    let former = shard.import_from.take();
+    shard.import_from.clone_from(wanted.map_or(&former, |wanted| &wanted.import_from));
+    if let Some(from) = &mut shard.import_from
+        && (wanted.is_none() || from.starts_cutover(former.as_deref()))
+    {
+        from.cutover = None;
+    }
+}
+
 /// The wanted roles of a shard, each with its present `connection`. A new one waits if the instances must restart for it.
 fn roles_meanwhile(shard: &MultiShardSpec, wanted: &MultiShardSpec) -> Vec<DatabaseRole> {
     let meanwhile = |role: &DatabaseRole| {
@@ -168,7 +203,6 @@ mod tests {
     use serde_json::{Value, from_value, json};
 
     use super::*;
-    use crate::build::Environment;
     use crate::impact::tests::any_change;
 
     fn sample() -> Value {

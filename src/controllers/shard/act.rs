@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::Resource;
 use kube::api::{Api, ApiResource, DeleteParams, Preconditions};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{ImportStatus, MultiShard, Truth};
+use multigres_crds::v1alpha1::{ImportStatus, MultiShard, Retention, Truth};
 use multigres_planner::Reason;
 use multigres_planner::shard::{Action, Activity, Cause, Decision, Departure, Outcome, ShardState};
 use tokio::time::sleep;
@@ -318,6 +318,12 @@ impl Actor<'_> {
         let Some(set) = self.cx.objects.get(&key).filter(|set| replicas < set.workload.desired) else {
             return Ok(());
         };
+        // The StatefulSet must have the lower policy first.
+        if set.data_owner.is_some()
+            && self.shard.spec.persistent_volume_claim_retention_policy.deleted() == Retention::Retain
+        {
+            return Ok(());
+        }
         Ok(self.cx.applier.scale(&key, &set, replicas).await?)
     }
 

@@ -1,0 +1,40 @@
+//! Lets a child take its volumes along only if both it and the cluster's spec say `Delete`.
+
+use multigres_crds::kind::{ChildKind, StoredObject};
+use multigres_crds::resolve;
+use multigres_crds::v1alpha1::MultigresCluster;
+
+use crate::controllers::child::volumes::retention::Holder;
+use crate::controllers::context::Context;
+use crate::observe::ObjectKey;
+use crate::status::Trouble;
+
+/// Passes `Retain` on to a child that gets no new spec, because it is paused or leaves. Returns true if it lacked it.
+pub async fn lower(
+    cluster: &MultigresCluster,
+    cx: &Context,
+    kind: ChildKind,
+    child: &Holder,
+) -> Result<bool, Trouble> {
+    let lacks_it = child.policy.on_leaving(resolve::retention(&cluster.spec).deleted()) != child.policy;
+    if lacks_it {
+        cx.applier.retain(&kind.resource(), &child.key, cluster.uid_str()).await?;
+    }
+    Ok(lacks_it)
+}
+
+/// True once the deletion of a child deletes no volume that must stay. Until then, its status triggers the next attempt.
+pub async fn may_delete(
+    cluster: &MultigresCluster,
+    cx: &Context,
+    kind: ChildKind,
+    key: &ObjectKey,
+) -> Result<bool, Trouble> {
+    let Some(child) = Holder::of(cx, key) else {
+        return Ok(!matches!(kind, ChildKind::MultiShard | ChildKind::TopoServer));
+    };
+    if lower(cluster, cx, kind, &child).await? || !child.is_current {
+        return Ok(false);
+    }
+    child.secure(cx).await.map(|()| true)
+}
