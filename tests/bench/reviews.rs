@@ -45,6 +45,7 @@ pub fn subjects() -> Vec<Subject> {
         created("cluster of 250 KB", cluster_of(250_000)),
         created("cluster of 620 KB", cluster_of(620_000)),
         updated("update of 2 × 660 KB", cluster_of(660_000)),
+        restarted("restart of 960 shards", cluster_of(660_000)),
     ]
 }
 
@@ -135,6 +136,24 @@ fn updated(name: &'static str, cluster: Value) -> Subject {
     let old = defaulted(Kind::Cluster, None, cluster);
     let mut new = old.clone();
     new["spec"]["cells"]["templates"][0]["spec"]["multiGateway"]["replicas"] = json!(3);
+    subject(name, Kind::Cluster, Some(&old), new)
+}
+
+/// An update that changes every pod template of 960 shards, in a cluster with a window.
+fn restarted(name: &'static str, mut cluster: Value) -> Subject {
+    cluster["spec"]["changes"] = json!({"windows": [{"cron": "0 2 * * 0", "duration": "4h"}]});
+    let databases = cluster["spec"]["databases"]["templates"].as_array_mut().unwrap();
+    databases.truncate(48);
+    for database in databases {
+        let groups = database["spec"]["tableGroups"].as_array_mut().unwrap();
+        groups.resize(20, groups[0].clone());
+        for (index, group) in groups.iter_mut().enumerate().skip(1) {
+            group["name"] = json!(format!("tg{index}"));
+        }
+    }
+    let old = defaulted(Kind::Cluster, None, cluster);
+    let mut new = old.clone();
+    new["spec"]["restartedAt"] = json!("2026-01-01T00:00:00Z");
     subject(name, Kind::Cluster, Some(&old), new)
 }
 

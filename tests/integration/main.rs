@@ -43,4 +43,5 @@ mod time_limits;
 mod topology;
 mod turndown;
 mod units;
+mod waiting;
 mod webhook_configuration;

@@ -1,5 +1,6 @@
 //! Runs the commands `validate` and `render`, without a cluster.
 
+mod approval;
 mod changes;
 pub mod command;
 mod input;
