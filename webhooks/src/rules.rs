@@ -219,7 +219,7 @@ pub const WARNINGS: &[Rule] = &[
     units::W34,
     logins::L04,
     logins::L03,
-    cutovers::W60,
+    cutovers::W49,
     imports::I04,
     forced_rollouts::W19,
     lost_instances::W22,

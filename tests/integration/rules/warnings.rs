@@ -154,7 +154,7 @@ pub const CREATED: &[Warned] = &[
         |c| c["spec"]["backup"] = json!({"retention": {"full": 14}}),
     ),
     (
-        "W60",
+        "W49",
         |c| {
             let from = json!({"method": "Logical", "secretRef": {"name": "old"}, "cutover": true});
             imports::set(c, "importFrom", from);

@@ -9,7 +9,7 @@ use crate::report::quote;
 
 rule!(
     /// A new cluster with `cutover: true` makes the source of its import read-only, without a further step.
-    W60 = cluster: from_the_start
+    W49 = cluster: from_the_start
 );
 
 fn from_the_start(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
