@@ -1,10 +1,13 @@
 //! Announces changes within a database, which no pod template shows.
 
 use multigres_crds::resolve::Children;
-use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
+use multigres_crds::v1alpha1::{Extension, MultiShard, MultiShardSpec};
 use multigres_webhooks::report::quote;
 
 use super::{Consequence, Disruption};
+
+/// The consequence of a cutover.
+pub const CUTOVER: &str = "cutover: its source becomes read-only, and the sessions there end";
 
 /// Lists the consequences of imports, extensions and the retention of backups.
 pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
@@ -20,7 +23,7 @@ pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
             // A new database does not wait for a window.
             tell(
                 if old.is_some() { Disruption::ClientsRestricted } else { Disruption::Revoked },
-                "cutover: its source becomes read-only, and the sessions there end".to_owned(),
+                CUTOVER.to_owned(),
             );
         }
         let Some(old) = old else { continue };
@@ -30,7 +33,11 @@ pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
         if new.replace_lost_instances && !old.replace_lost_instances {
             tell(Disruption::GivenUp, "the volumes of lost instances are replaced from now on".to_owned());
         }
-        for extension in new.extensions.iter().filter(|extension| !old.extensions.contains(extension)) {
+        // An extension that exists stays in its schema.
+        let differs = |is: &&Extension| {
+            old.extensions.iter().all(|was| was.name != is.name || was.version != is.version)
+        };
+        for extension in new.extensions.iter().filter(differs) {
             tell(Disruption::Extended, format!("extension {} is created or updated", quote(&extension.name)));
         }
         for extension in

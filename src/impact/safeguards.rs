@@ -4,6 +4,7 @@ use multigres_crds::resolve;
 use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, PROGRESSING, Retention, condition};
 use multigres_webhooks::knowledge::impact::{is_held, is_observed};
 
+use super::contents::CUTOVER;
 use super::{Consequence, DELETED, Disruption};
 
 /// Lists what an update gives up.
@@ -22,9 +23,12 @@ pub fn given_up(old: &MultigresCluster, new: &MultigresCluster) -> Vec<Consequen
     for DatabaseTemplate { name, spec } in
         old.spec.databases.iter().flat_map(|databases| &databases.templates)
     {
-        if spec.import_from.is_none()
-            || new.spec.database(name).is_none_or(|new| new.spec.import_from.is_some())
-        {
+        let Some((former, kept)) = spec.import_from.as_deref().zip(new.spec.database(name)) else { continue };
+        if let Some(from) = &kept.spec.import_from {
+            // The approval of a cutover that waits does not cover another source.
+            if former.cuts_over() && from.starts_cutover(Some(former)) {
+                lines.push((Disruption::ClientsRestricted, format!("database {name:?}: {CUTOVER}")));
+            }
             continue;
         }
         let import = old.status.as_ref().and_then(|status| status.databases.get(name)?.import.as_ref());

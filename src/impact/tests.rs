@@ -77,6 +77,16 @@ fn a_cutover_and_extensions_are_announced() {
         ]
     );
     assert!(between(with(true, "a"), with(false, "a")).is_empty());
+    let mut moved = with(true, "a");
+    moved["spec"]["databases"]["templates"][0]["spec"]["extensions"][0]["schema"] = json!("tools");
+    assert!(between(with(true, "a"), moved).is_empty());
+
+    let mut held = with(true, "a");
+    held["spec"]["paused"] = json!(true);
+    held["status"] = json!({});
+    let mut other = held.clone();
+    other["spec"]["databases"]["templates"][0]["spec"]["importFrom"]["cluster"] = json!("another");
+    assert!(knowing(&Before(with(false, "a")), held, other).iter().any(|line| line.contains("cutover")));
 }
 
 #[test]
