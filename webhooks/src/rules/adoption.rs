@@ -9,8 +9,9 @@ use std::collections::{HashMap, HashSet};
 
 use multigres_crds::kind::{ChildKind, Kind};
 use multigres_crds::resolve::{self, Children, each_child};
+use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_crds::with_child_type;
-use serde_json::{Value, to_value};
+use serde_json::{Value, from_value, to_value};
 
 use crate::document::Document;
 use crate::document::path::{FieldPath, Path};
@@ -23,6 +24,7 @@ use crate::knowledge::lookup::{Existing, Known};
 use crate::report::{Cause, Reason, display, quote};
 use crate::rules::child_protection::edits::{FieldStep, Steps, changed_fields};
 use crate::rules::child_protection::source::{FieldSource, TemplateItem};
+use crate::rules::initdb::Settings;
 
 /// Number of differences of a child that are listed. The others are only counted.
 const TOLD: usize = 5;
@@ -125,7 +127,13 @@ impl Adoption<'_> {
     }
 
     fn compare(&self, report: &mut Reporter<'_>) {
-        let findings = self.conflicts();
+        let mut findings = self.conflicts();
+        if self.kind == ChildKind::MultiShard
+            && let [Ok(old), Ok(new)] = [&self.existing.spec, &self.desired["spec"]]
+                .map(|spec| from_value::<MultiShardSpec>(spec.clone()))
+        {
+            findings.extend(other_initdb(&old, &new));
+        }
         for cause in &findings {
             let path = self.in_cluster(&FieldPath::parse(&cause.field)).unwrap_or_else(|| self.template());
             let message = format!("{} exists, and its {} {}", self.subject(), cause.field, cause.message);
@@ -207,6 +215,14 @@ pub(super) fn report_changes(
     }
 }
 
+/// The error if the data of a shard was created with other settings than it is to have.
+fn other_initdb(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<Cause> {
+    let [was, is] = [old, new].map(|shard| Settings::in_shard(shard.initdb.as_deref(), old));
+    (was != is).then(|| {
+        Cause::new(Reason::Forbidden, "spec.initdb", "cannot be changed; set it back, or use another name")
+    })
+}
+
 fn conflicts<T: ChildObject>(new: Json<'_>, old: Json<'_>, cx: &ClusterContext<'_>) -> Vec<Cause> {
     let decode = |json| Document::<T>::decode(json, Strictness::Server).ok();
     let Some((new, old)) = decode(new).zip(decode(old)) else { return Vec::new() };
@@ -252,6 +268,15 @@ mod tests {
         fn child(&self, kind: ChildKind, namespace: &str, name: &str) -> Known<Option<Existing>> {
             let is_this = kind == self.0 && namespace == "ns" && name == self.1;
             Known::Yes(is_this.then(|| self.2.clone()))
+        }
+    }
+
+    #[test]
+    fn an_adopted_shard_keeps_its_initdb_in_any_spelling() {
+        for (initdb, is_refused) in [(json!({"encoding": "utf-8"}), false), (json!({"locale": "C"}), true)] {
+            let there = There::with(ChildKind::MultiShard, &[edit("/spec", "/initdb", initdb)]);
+            let findings = found("U10", &small(), None, &there);
+            assert_eq!(findings.iter().any(|one| one.starts_with("Forbidden")), is_refused, "{findings:?}");
         }
     }
 

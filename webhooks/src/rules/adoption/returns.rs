@@ -4,7 +4,7 @@ use multigres_crds::resolve::{self, TableGroupSource, key_ranges};
 use multigres_crds::v1alpha1::MultiShard;
 use serde_json::json;
 
-use super::conflicts;
+use super::{conflicts, other_initdb};
 use crate::engine::findings::Reporter;
 use crate::engine::rule::ClusterContext;
 use crate::knowledge::impact::{is_held, is_observed};
@@ -64,10 +64,6 @@ fn problems(
     let causes = crate::fast::json::of(&new, |new| {
         crate::fast::json::of(&old, |old| conflicts::<MultiShard>(new, old, cx))
     });
-    let mut found: Vec<String> =
-        causes.iter().map(|cause| format!("{} {}", cause.field, cause.message)).collect();
-    if same.spec.initdb != wanted.spec.initdb {
-        found.push("initdb cannot be changed; set it back, or use another name".to_owned());
-    }
-    found
+    let causes = causes.into_iter().chain(other_initdb(&same.spec, &wanted.spec));
+    causes.map(|cause| format!("{} {}", cause.field, cause.message)).collect()
 }

@@ -1,7 +1,7 @@
 //! The encoding and the locales that a database gets, whether they are written or defaults.
 
 use multigres_crds::resolve::table_groups;
-use multigres_crds::v1alpha1::{DatabaseTemplateSpec, Initdb, MultigresClusterSpec};
+use multigres_crds::v1alpha1::{DatabaseTemplateSpec, Initdb, MultiShardSpec, MultigresClusterSpec};
 
 use super::names;
 use crate::rules::images::PostgresImage;
@@ -23,10 +23,21 @@ impl Settings {
         spec: &MultigresClusterSpec,
         database: &DatabaseTemplateSpec,
     ) -> Self {
-        let Initdb { encoding, locale, collation, icu_locale } = initdb.cloned().unwrap_or_default();
         let groups = table_groups(database);
         let mut pools = groups.iter().flat_map(|group| &group.pools);
-        let is_official = pools.all(|pool| PostgresImage::of(spec, database, pool).is_official());
+        Self::with_defaults(initdb, pools.all(|pool| PostgresImage::of(spec, database, pool).is_official()))
+    }
+
+    /// The same with the images of a shard.
+    pub(crate) fn in_shard(initdb: Option<&Initdb>, shard: &MultiShardSpec) -> Self {
+        Self::with_defaults(
+            initdb,
+            shard.pools.iter().all(|pool| PostgresImage::named(&pool.postgres.image).is_official()),
+        )
+    }
+
+    fn with_defaults(initdb: Option<&Initdb>, is_official: bool) -> Self {
+        let Initdb { encoding, locale, collation, icu_locale } = initdb.cloned().unwrap_or_default();
         let locale = locale.as_deref().or(is_official.then_some(names::DEFAULT_LOCALE));
         let encoding = encoding.as_deref().unwrap_or("UTF8");
         Self {
