@@ -99,6 +99,7 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     lead::keep(&cx, &mut children.shards);
     let kept = kept_parts::keep(&cluster, &cx.stores, &mut children);
     let changes = window::hold(&cluster, &cx, &mut children);
+    let unsecured = volumes::defer_delete(&cx, &mut children.shards).await;
     let mut manifests = build::manifests(&children);
     manifests.extend(build::pod_monitor(&cluster));
     let mut troubles = conflicts(&cluster, &cx.cluster_index);
@@ -120,6 +121,7 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
             troubles.append(&mut applied.troubles);
             troubles.extend(prune(&cluster, &cx, &manifests, &uid).await);
             troubles.extend(kept_parts::trouble(&kept));
+            troubles.extend(unsecured);
         }
     }
     let mut view = view(&cluster, &cx, &children, &manifests, &troubles, &applied).await;

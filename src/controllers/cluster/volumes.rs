@@ -2,7 +2,7 @@
 
 use multigres_crds::kind::{ChildKind, StoredObject};
 use multigres_crds::resolve;
-use multigres_crds::v1alpha1::MultigresCluster;
+use multigres_crds::v1alpha1::{MultiShard, MultigresCluster, Retention};
 
 use crate::controllers::child::volumes::retention::Holder;
 use crate::controllers::context::Context;
@@ -21,6 +21,24 @@ pub async fn lower(
         cx.applier.retain(&kind.resource(), &child.key, cluster.uid_str()).await?;
     }
     Ok(lacks_it)
+}
+
+/// Keeps `Delete` from shards whose `Retain` has not reached their volumes yet. A pool may be leaving under it.
+pub async fn defer_delete(cx: &Context, shards: &mut [MultiShard]) -> Vec<Trouble> {
+    let mut troubles = Vec::new();
+    for shard in shards {
+        if shard.spec.persistent_volume_claim_retention_policy.deleted() == Retention::Delete
+            && let Some(child) = Holder::of(cx, &ObjectKey::of(&*shard))
+            && child.policy == Retention::Retain
+        {
+            let unsecured = child.secure(cx).await.err();
+            if unsecured.is_some() || !child.is_current {
+                shard.spec.persistent_volume_claim_retention_policy.when_deleted = Some(Retention::Retain);
+            }
+            troubles.extend(unsecured);
+        }
+    }
+    troubles
 }
 
 /// True once the deletion of a child deletes no volume that must stay. Until then, its status triggers the next attempt.
