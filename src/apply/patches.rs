@@ -75,6 +75,12 @@ impl Applier {
         self.merge(&self.api(resource, &key.namespace), key, "retain", patch).await.map(drop)
     }
 
+    /// Takes the cutover from the import of a shard. Changes nothing else.
+    pub async fn withdraw_cutover(&self, resource: &ApiResource, key: &ObjectKey) -> Result<(), ApplyError> {
+        let patch = json!({ "spec": { "importFrom": { "cutover": null } } });
+        self.merge(&self.api(resource, &key.namespace), key, "withdraw", patch).await.map(drop)
+    }
+
     /// Gives a Service the labels and the selector of a manifest, in one request.
     pub async fn select(&self, manifest: &Manifest, observed: &Observed) -> Result<(), ApplyError> {
         let (key, body) = (manifest.key(), &manifest.body);

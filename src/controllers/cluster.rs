@@ -174,7 +174,7 @@ fn conflicts(cluster: &MultigresCluster, cluster_index: &ClusterIndex) -> Vec<Tr
     older.filter_map(trouble).collect()
 }
 
-/// Pauses the children of a paused cluster, and passes `Retain` on to them. Nothing else is written in this state.
+/// Pauses the children of a paused cluster, and passes on only `Retain` and the withdrawal of a cutover.
 async fn pause_children(cluster: &MultigresCluster, cx: &Context, uid: &str) -> Application {
     let mut result = Application::default();
     for (key, _) in cx.objects.controlled_by(uid) {
@@ -182,12 +182,26 @@ async fn pause_children(cluster: &MultigresCluster, cx: &Context, uid: &str) -> 
         if let Some(child) = Holder::of(cx, &key) {
             result.troubles.extend(volumes::lower(cluster, cx, kind, &child).await.err());
         }
+        if kind == ChildKind::MultiShard
+            && let Some(shard) = cx.stores.shards.get(&ObjectRef::new(&key.name).within(&key.namespace))
+            && is_withdrawn(cluster, &shard.spec)
+        {
+            let withdrawn = cx.applier.withdraw_cutover(&kind.resource(), &key).await;
+            result.troubles.extend(withdrawn.err().map(Trouble::from));
+        }
         match cx.applier.pause(&kind.resource(), &key, uid).await {
             Ok(version) => result.versions.extend(version.map(|version| (key, version))),
             Err(error) => result.troubles.push(Trouble::from(&error)),
         }
     }
     result
+}
+
+/// True if a shard has a cutover that the spec of its cluster no longer asks for.
+fn is_withdrawn(cluster: &MultigresCluster, shard: &MultiShardSpec) -> bool {
+    let wanted =
+        cluster.spec.database(&shard.database).and_then(|database| database.spec.import_from.as_deref());
+    shard.import_from.as_deref().is_some_and(|from| from.starts_cutover(wanted))
 }
 
 /// Deletes objects that the cluster controls but no longer wants. Children whose section is no longer managed are

@@ -179,3 +179,21 @@ async fn an_import_keeps_its_source_and_is_withdrawn_at_once() {
         .await;
     cluster.assert_waits().await;
 }
+
+#[tokio::test]
+async fn a_cutover_is_withdrawn_in_a_paused_cluster() {
+    const SHARD: &str = "small-copy-default-0-inf";
+    let mut cluster = Cluster::create("waiting-withdrawn", |_| {}).await;
+    let mut copy = cluster.database();
+    copy["name"] = json!("copy");
+    copy["spec"]["importFrom"] = json!({"method": "Logical", "database": "app", "cutover": true});
+    cluster.update(|spec| databases(spec).push(copy.clone())).await;
+    cluster.update(|spec| spec["paused"] = json!(true)).await;
+    let cuts_over = |shard: &Value| shard["spec"]["importFrom"]["cutover"] == true;
+    cluster
+        .namespace
+        .until("multishard", SHARD, "paused", |shard| shard["spec"]["paused"] == true && cuts_over(shard))
+        .await;
+    cluster.update(|spec| databases(spec)[1]["spec"]["importFrom"]["cutover"] = json!(false)).await;
+    cluster.namespace.until("multishard", SHARD, "withdrawn", |shard| !cuts_over(shard)).await;
+}

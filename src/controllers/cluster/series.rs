@@ -213,6 +213,11 @@ impl World {
             }
         }
         if self.on.contains(&Paused) {
+            for shard in &mut self.controlled.shards {
+                if super::is_withdrawn(&self.cluster, &shard.spec) {
+                    shard.spec.import_from.as_mut().unwrap().cutover = None;
+                }
+            }
             return Ok(());
         }
         let before = self.shard();

@@ -63,7 +63,7 @@ pub async fn act(
         has_acted = attempt(shard, cx, pass, seen, action).await;
     }
     let (restore, import) = if shard.spec.paused {
-        (while_paused(shard), import::recorded(shard).cloned())
+        (while_paused(shard), import::while_paused(shard, cx, &seen.state, &mut pass.result.troubles).await)
     } else {
         objects::apply(shard, cx, pass, seen, decision).await
     };

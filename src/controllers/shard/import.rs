@@ -4,6 +4,8 @@ mod report;
 
 use std::sync::Arc;
 
+use k8s_openapi::api::batch::v1::Job;
+use kube::api::ApiResource;
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{ImportFrom, ImportStatus, ImportStep, MultiShard, Truth};
@@ -15,12 +17,14 @@ pub use self::report::{condition, trouble};
 use super::{backups, job_message};
 use crate::build::import::Import;
 use crate::build::job::REQUEST;
+use crate::controllers::child::objects::apply;
 use crate::controllers::child::pods::{self, JOB_NAME};
 use crate::controllers::child::topology;
 use crate::controllers::child::wanted::Wanted;
 use crate::controllers::context::Context;
 use crate::events::EventReason;
 use crate::observe::{ObjectKey, Observed};
+use crate::status::Trouble;
 
 /// The import that the status of a shard shows.
 pub fn recorded(shard: &MultiShard) -> Option<&ImportStatus> {
@@ -78,6 +82,34 @@ pub async fn plan(
         cx.events.once(&shard.object_ref(&()), EventReason::ImportEnded, status.message.clone()).await;
     }
     Some(status)
+}
+
+/// The only step of a paused shard: the Job of a withdrawn cutover gives way to one that lifts the fence. The status
+/// stays until then, because it is the only sign that something is left to do.
+pub async fn while_paused(
+    shard: &MultiShard,
+    cx: &Context,
+    seen: &ShardState,
+    troubles: &mut Vec<Trouble>,
+) -> Option<ImportStatus> {
+    let before = recorded(shard)?.clone();
+    if before.step != ImportStep::CuttingOver
+        || shard.spec.import_from.as_deref().is_some_and(ImportFrom::cuts_over)
+    {
+        return Some(before);
+    }
+    let key = ObjectKey::new("Job", shard.namespace_str(), &shard.spec.names().import());
+    let (job, mut wanted) = (cx.objects.get(&key).filter(|job| !job.deleting), Wanted::all(&[]));
+    let status = plan(shard, cx, seen, &mut wanted).await;
+    troubles.extend(apply(shard, cx, &wanted.manifests).await.troubles);
+    if !is_unfinished(status.as_ref()) || (job.is_some() && wanted.kept.contains(&key)) {
+        return status;
+    }
+    if let Some(job) = job {
+        let deleted = cx.applier.delete(&ApiResource::erase::<Job>(&()), &key, &job).await;
+        troubles.extend(deleted.err().map(Trouble::from));
+    }
+    Some(before)
 }
 
 struct Importer<'a> {
