@@ -32,7 +32,10 @@ pub async fn defer_delete(cx: &Context, shards: &mut [MultiShard]) -> Vec<Troubl
             && child.policy == Retention::Retain
         {
             let unsecured = child.secure(cx).await.err();
-            if unsecured.is_some() || !child.is_current {
+            // A cache that lags must not take back a `Delete` that is already written, or the two would alternate.
+            let is_latest =
+                cx.objects.get(&child.key).is_some_and(|seen| cx.applier.is_shown(&child.key, &seen));
+            if unsecured.is_some() || (is_latest && !child.is_current) {
                 shard.spec.persistent_volume_claim_retention_policy.when_deleted = Some(Retention::Retain);
             }
             troubles.extend(unsecured);
