@@ -67,9 +67,9 @@ impl<'a> Electorate<'a> {
             let voters = self.members.iter().filter(|member| member.observed.is_some() && !member.is_copy);
             let last = voters.max_by_key(|member| is_replaying(&member.vote));
             term = term.ahead_of_orchestrators(last.map(|member| member.id.clone()), at + began.elapsed());
-            let votes: Vec<_> =
+            let calls: Vec<_> =
                 self.members.iter_mut().map(|member| member.vote_unless_copy(&term)).collect();
-            join_all(votes).await;
+            join_all(calls).await;
             if suffice(&self.voters()) {
                 return Ok(term);
             }
