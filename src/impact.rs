@@ -256,7 +256,7 @@ fn removals(before: &Parts, after: &Parts, new: &MultigresCluster) -> Vec<Conseq
         };
         let [pods, lost, retained] = removed.entry(what).or_default();
         *pods += built.pods();
-        match built.retention().on_leaving(policy) {
+        match built.manifest.retention().on_leaving(policy) {
             Retention::Delete => *lost += built.volumes(),
             Retention::Retain => *retained += built.volumes(),
         }

@@ -171,6 +171,8 @@ impl FieldPointer {
 
 fn compare(desired: &Value, live: &Value, path: &mut FieldPointer, changed: &mut Vec<String>) {
     match (desired, live) {
+        // This is much quicker than the search for a difference.
+        _ if desired == live => {}
         (Value::Object(desired), Value::Object(live)) => {
             for (key, value) in desired {
                 path.within(key, |path| compare(value, live.get(key).unwrap_or(&Value::Null), path, changed));
@@ -186,7 +188,7 @@ fn compare(desired: &Value, live: &Value, path: &mut FieldPointer, changed: &mut
                 path.within(&i.to_string(), |path| compare(desired, live, path, changed));
             }
         }
-        (Value::String(desired), Value::String(live)) if desired != live && path.in_quantities => {
+        (Value::String(desired), Value::String(live)) if path.in_quantities => {
             // API servers round quantities up to thousandths when they store them.
             let stored = |text: &str| quantity::parse(text).map(Nanos::in_thousandths);
             if stored(desired).is_none() || stored(desired) != stored(live) {
@@ -197,7 +199,6 @@ fn compare(desired: &Value, live: &Value, path: &mut FieldPointer, changed: &mut
         (Value::String(desired), Value::Null) if desired.is_empty() && !path.keeps_empty => {}
         (Value::Object(desired), Value::Null) if desired.is_empty() && path.is_map => {}
         (Value::Array(desired), Value::Null) if desired.is_empty() => {}
-        _ if desired == live => {}
         _ => changed.push(path.pointer.clone()),
     }
 }

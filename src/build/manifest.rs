@@ -144,6 +144,13 @@ impl Manifest {
         claim.pointer("/resources/requests/storage")?.as_str()
     }
 
+    /// What Kubernetes does with the volumes of this object if its child is deleted.
+    pub fn retention(&self) -> Retention {
+        let policy = &self.body["spec"]["persistentVolumeClaimRetentionPolicy"]["whenDeleted"];
+        let is_deleted = self.ownership == Ownership::Dependent || *policy == Retention::Delete.as_str();
+        if is_deleted { Retention::Delete } else { Retention::Retain }
+    }
+
     /// Value of a label of the object.
     pub fn label(&self, key: &str) -> Option<&str> {
         self.body.get("metadata")?.get("labels")?.get(key)?.as_str()

@@ -10,17 +10,17 @@ use multigres_crds::kind::ChildKind;
 use multigres_crds::labels::Component;
 use multigres_crds::resolve::{Children, section_is_managed};
 use multigres_crds::v1alpha1::{
-    MultiCell, MultiOrch, MultiShard, MultiShardSpec, MultigresCluster, Retention, TopologyReference, Unit,
+    MultiCell, MultiOrch, MultiShard, MultiShardSpec, MultigresCluster, TopologyReference, Unit,
 };
 use multigres_crds::{defaults, labels, names, with_child_type};
 use strum::IntoEnumIterator;
 
-use crate::build::{Build, Environment, Manifest, Ownership};
+use crate::build::{Build, Environment, Manifest};
 
 /// The name under which the children of all databases are built.
 const ANY_DATABASE: &str = "any";
 /// Number of different children among which an equal one is sought. Equal ones are close to each other.
-const RECENT: usize = 64;
+const RECENT: usize = 24;
 
 /// The names by which messages identify a shard.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -161,18 +161,6 @@ impl Built {
             None => 1,
             Some(_) if self.storage().is_some() => self.pods(),
             Some(_) => 0,
-        }
-    }
-
-    /// What Kubernetes does with the volumes if the child is deleted as it is.
-    pub fn retention(&self) -> Retention {
-        let policy = &self.manifest.body["spec"]["persistentVolumeClaimRetentionPolicy"];
-        if self.manifest.ownership == Ownership::Dependent
-            || policy["whenDeleted"] == Retention::Delete.as_str()
-        {
-            Retention::Delete
-        } else {
-            Retention::Retain
         }
     }
 
