@@ -8,6 +8,7 @@
 pub mod desired;
 pub mod proto;
 
+mod announcement;
 mod backups;
 mod client;
 mod cohort;

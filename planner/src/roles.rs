@@ -68,6 +68,9 @@ pub enum Failure {
     /// It runs, but its standbys have promised a later term.
     #[strum(to_string = "an unfinished election has left it without standbys")]
     Deserted,
+    /// It runs, but no pooler tells the gateways about it.
+    #[strum(to_string = "an unfinished election has left it unknown to the gateways")]
+    Unannounced,
 }
 
 /// A pooler of a shard.

@@ -26,8 +26,8 @@ use super::roles::{ObservedPooler, cohort_leader, roles, vacancy};
 use super::rpc::BOUND;
 use super::{
     Access, Archiver, BackupOrder, Error, EtcdState, Expiry, MemberChange, RecordWrite, Roles, Run,
-    StoredBackup, Survey, SurveyOrder, Topology, backups, poolers, prefix, readers, reconnect, repair, root,
-    sql,
+    StoredBackup, Survey, SurveyOrder, Topology, announcement, backups, poolers, prefix, readers, reconnect,
+    repair, root, sql,
 };
 
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
@@ -89,6 +89,9 @@ async fn observe_without(
     let has_own_role = shard.pods.has(Feature::PoolerRole);
     let poolers =
         join_all(registered.into_iter().map(|pooler| ask(pooler.with_own_role(has_own_role), lost))).await;
+    let unknown = Box::pin(announcement::unannounced(&poolers)).await;
+    let poolers: Vec<_> =
+        poolers.into_iter().map(|observed| observed.unannounced(unknown.as_deref())).collect();
     let is_vacant = vacancy(&poolers, shard.durability_policy).is_some();
     (join_all(poolers.into_iter().map(|observed| ask_further(observed, is_vacant))).await, unseen)
 }

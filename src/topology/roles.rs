@@ -45,6 +45,7 @@ pub struct ObservedPooler {
     is_of_other_version: bool,
     /// True if it is known to have no stream with recent messages from a primary, and none to a synchronous standby.
     is_quiet: bool,
+    is_unannounced: bool,
 }
 
 impl ObservedPooler {
@@ -61,6 +62,7 @@ impl ObservedPooler {
             is_unreachable: false,
             is_of_other_version: false,
             is_quiet: false,
+            is_unannounced: false,
         }
     }
 
@@ -87,6 +89,11 @@ impl ObservedPooler {
     /// Notes if it hears neither a primary nor a synchronous standby.
     pub fn quiet(self, is_quiet: bool) -> Self {
         Self { is_quiet, ..self }
+    }
+
+    /// Notes if it is the primary of which the gateways know nothing.
+    pub fn unannounced(self, primary: Option<&str>) -> Self {
+        Self { is_unannounced: primary == Some(self.record.pod()), ..self }
     }
 
     /// True if it runs as a standby and has a primary, but does not stream.
@@ -131,7 +138,9 @@ impl ObservedPooler {
     }
 
     fn serves_writes(&self) -> bool {
-        self.is_promoted() && self.record.serving_status() == PoolerServingStatus::Serving
+        self.is_promoted()
+            && !self.is_unannounced
+            && self.record.serving_status() == PoolerServingStatus::Serving
     }
 
     /// True if its PostgreSQL accepts writes. The pooler may refuse them nevertheless.

@@ -97,6 +97,22 @@ impl GrpcPeer {
         }
     }
 
+    /// The first message of a stream, if one arrives in time.
+    pub async fn first<Q, A>(&self, method: &'static str, request: Q) -> Option<A>
+    where
+        Q: Message + 'static,
+        A: Message + Default + 'static,
+    {
+        let first = async {
+            let (mut client, path) = (Grpc::new(self.channel.clone()), PathAndQuery::from_static(method));
+            client.ready().await.ok()?;
+            let stream =
+                client.server_streaming(Request::new(request), path, ProstCodec::<Q, A>::default()).await;
+            stream.ok()?.into_inner().message().await.ok()?
+        };
+        tokio::time::timeout(BOUND, first).await.ok()?
+    }
+
     /// Calls a method that has several names, with the first one that the server knows.
     pub async fn call_any<Q, A>(&self, spellings: &[&'static str], request: Q) -> Result<A, Error>
     where

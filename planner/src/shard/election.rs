@@ -10,6 +10,8 @@ use crate::roles::{Failure, Vacancy};
 
 /// Time for a primary to start again in its pod. That is as quick as an election, and needs no rewind.
 const RESTART: Duration = Duration::from_secs(5);
+/// Time without writes after which no restart is awaited, so that the operator stays ahead of the orchestrators.
+const OVERDUE: Duration = Duration::from_secs(10);
 /// Time for the container of a pooler to start again while its PostgreSQL still serves direct clients.
 const POOLER_RESTART: Duration = Duration::from_secs(30);
 /// Time for an orchestrator to finish its election. After 15 s, others rewind the standbys that it has recruited.
@@ -45,10 +47,14 @@ impl Interregnum {
 }
 
 /// Proposes an election. The voter with the most WAL wins it, and the proposed one only among equals.
-pub(super) fn propose(shard: &ShardState, ShardMemory { interregnum, .. }: &ShardMemory) -> Option<Action> {
+pub(super) fn propose(
+    shard: &ShardState,
+    memory @ ShardMemory { interregnum, .. }: &ShardMemory,
+) -> Option<Action> {
     let (vacancy, (_, since)) = shard.roles.vacancy.as_ref().zip(interregnum.vacant)?;
     may_go(shard, &vacancy.primary, Purpose::Reelect).ok()?;
-    let is_due = shard.now.since(since) >= patience(shard, vacancy)?
+    let is_overdue = vacancy.is_confirmed && memory.without_primary(shard.now) >= OVERDUE;
+    let is_due = (is_overdue || shard.now.since(since) >= patience(shard, vacancy)?)
         && shard.now.is_due(interregnum.rival, RIVAL)
         && shard.now.is_due(interregnum.tried, RETRY_INTERVAL);
     let rank = |pod: &&Pod| {

@@ -452,6 +452,18 @@ pub struct GetAuthCredentialsRequest {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetAuthCredentialsResponse {}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamPoolerHealthRequest {}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamPoolerHealthResponse {
+    #[prost(message, optional, tag = "4")]
+    pub leader_observation: ::core::option::Option<LeaderObservation>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LeaderObservation {
+    #[prost(int64, tag = "2")]
+    pub leader_term: i64,
+}
 /// Unit in which copies are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

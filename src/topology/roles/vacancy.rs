@@ -61,6 +61,9 @@ pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<V
             (!may_be_busy).then_some(Failure::Down)?
         }
         Some(primary) if !primary.is_promoted() => Failure::Resigned,
+        Some(primary) if primary.is_unannounced && voters().any(ObservedPooler::streams) => {
+            Failure::Unannounced
+        }
         Some(_) => voters().any(|voter| voter.is_abandoned(term)).then_some(Failure::Deserted)?,
     };
     let voter = |(id, observed): &(&Id, Option<&ObservedPooler>)| Voter {
@@ -75,7 +78,7 @@ pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<V
         && !half_promoted(poolers).is_some_and(ObservedPooler::can_vote);
     let is_unheard = voters().all(|voter| voter.is_quiet || !voter.streams());
     let is_confirmed = match failure {
-        Failure::Resigned => true,
+        Failure::Resigned | Failure::Unannounced => true,
         // A standby that does not answer the operator may still acknowledge its commits.
         Failure::Deserted => {
             is_unheard

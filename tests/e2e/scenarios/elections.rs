@@ -186,6 +186,15 @@ pub async fn a_busy_successor_takes_over(bench: &mut Bench) -> anyhow::Result<()
     until_backed_up(cluster).await
 }
 
+/// A promotion that ends after its caller has given up leaves a rule whose term no pooler tells the gateways.
+pub async fn an_unannounced_term_is_replaced(bench: &mut Bench) -> anyhow::Result<()> {
+    const NEXT: &str = "update multigres.current_rule set coordinator_term = coordinator_term + 1 returning coordinator_term";
+    let trial = Trial::begin(bench, "a term that the gateways do not know").await?;
+    let term = trial.sql(Primary, NEXT).await?;
+    trial.until_true(First, &format!("select coordinator_term > {term} from multigres.current_rule")).await?;
+    trial.end_after(&[Writes]).await
+}
+
 /// A promotion that was given up has archived the history of its timeline, which restores would follow.
 pub async fn an_abandoned_timeline_is_left_behind(bench: &mut Bench) -> anyhow::Result<()> {
     const TIMELINE: &str = "select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int";

@@ -148,6 +148,7 @@ pub const SCENARIOS: &[Scenario] = &[
     ),
     scenario!(elections::a_hanging_repository_stops_no_promotion, "The repository hangs in a failover"),
     scenario!(elections::a_busy_successor_takes_over, "A long query runs on the successor"),
+    scenario!(elections::an_unannounced_term_is_replaced, "No pooler announces the primary"),
     scenario!(elections::an_abandoned_timeline_is_left_behind, "The archive has an abandoned timeline"),
     scenario!(elections::kept_sessions_leave_a_silent_primary, "The primary's network dies"),
     soak!(elections::combined_faults_lose_no_write, "Random faults are combined"),

@@ -128,3 +128,12 @@ fn the_best_voter_is_proposed() {
         assert_eq!(outcome(shard.clone(), |_| {}), expected, "{index}");
     }
 }
+
+#[test]
+fn no_restart_is_awaited_after_a_long_time_without_a_quorum() {
+    let mut passes = Passes::new(vacant(), CRASHED);
+    let reported = passes.shard.roles.vacancy.take();
+    assert_eq!(passes.during(0..12), "");
+    passes.shard.roles.vacancy = reported;
+    assert_eq!(next_election(&mut passes, 12), Some(12));
+}

@@ -1,6 +1,6 @@
 //! Tests of the need for an election in a shard whose primary is `a`, in term 3.
 
-use multigres_planner::roles::Failure::{Deserted, Down, Resigned, Unreachable};
+use multigres_planner::roles::Failure::{Deserted, Down, Resigned, Unannounced, Unreachable};
 use multigres_planner::roles::Vacancy;
 
 use super::*;
@@ -36,12 +36,14 @@ fn a_vacancy_needs_a_failed_primary_and_enough_voters() {
     let runs_as =
         |observed, role: PostgresStatus| with_status(observed, |status| status.postgres_status = role.into());
     let demoted = runs_as(voted("a"), PostgresStatus::Standby);
+    let unknown = member("a").unannounced(Some(member("a").record().pod()));
     let busy = silent("a", PoolerType::Primary);
     for (case, poolers, expected) in [
         ("healthy", vec![member("a"), member("b"), member("c")], None),
         ("the standbys reconnect", vec![member("a"), waiting("b"), waiting("c")], None),
         ("nobody hears it", vec![lost("a"), quiet("b"), waiting("c")], Some((Unreachable, true))),
         ("one still hears it", vec![lost("a"), quiet("b"), member("c")], Some((Unreachable, false))),
+        ("gateways do not know it", vec![unknown, member("b"), lost("c")], Some((Unannounced, true))),
         ("it is busy", vec![busy, quiet("b"), quiet("c")], None),
         ("it has crashed", vec![down("a"), waiting("b"), waiting("c")], Some((Down, true))),
         ("it is a standby", vec![demoted, member("b"), lost("c")], Some((Resigned, true))),

@@ -1,0 +1,35 @@
+//! Finds a primary of which the gateways know nothing.
+//!
+//! They follow the newest term that any pooler has announced. A pooler announces its own only if its promotion ends in time,
+//! and a standby only if it is told the rule before it has replayed it. Otherwise, only a new term helps.
+
+use futures::future::join_all;
+
+use super::proto::multigres::{PoolerType, StreamPoolerHealthRequest, StreamPoolerHealthResponse};
+use super::roles::{ObservedPooler, cohort_leader};
+use super::sql;
+use super::term::Pooler;
+
+const HEALTH: &str = "/multipoolerservice.MultiPoolerService/StreamPoolerHealth";
+/// True if a server was a standby since its start.
+const WAS_PROMOTED: &str = "select pg_catalog.pg_last_wal_receive_lsn() is not null";
+
+/// The pod of the primary, if no pooler announces its term.
+pub async fn unannounced(poolers: &[ObservedPooler]) -> Option<String> {
+    let leader = cohort_leader(poolers).filter(|leader| leader.pooler.r#type() == PoolerType::Primary)?;
+    let term = leader.rule.rule_number?.coordinator_term;
+    announced(leader.pooler).await.filter(|own| *own < term)?;
+    let answering = poolers.iter().filter(|observed| observed.rule().is_some());
+    let calls: Vec<_> = answering.map(|observed| announced(observed.record())).collect();
+    let terms: Option<Vec<i64>> = join_all(calls).await.into_iter().collect();
+    let newest = terms?.into_iter().max().filter(|newest| *newest < term)?;
+    // If all have only restarted, gateways remember the primary, or find it in the topology.
+    (newest > 0 || sql::confirms(leader.pooler, WAS_PROMOTED).await).then(|| leader.pooler.pod().to_owned())
+}
+
+/// The term that a pooler tells the gateways, or 0. None without an answer.
+async fn announced(pooler: &Pooler) -> Option<i64> {
+    let health: StreamPoolerHealthResponse =
+        pooler.peer().ok()?.first(HEALTH, StreamPoolerHealthRequest {}).await?;
+    Some(health.leader_observation.unwrap_or_default().leader_term)
+}
