@@ -39,7 +39,9 @@ pub(super) fn check(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let returns = is_whole
             || running.iter().flat_map(|shard| &shard.spec.pools).any(|pool| pools.contains(&pool.name));
         let Some(wanted) = desired.iter().find(is_of_group).filter(|_| returns) else { continue };
-        for problem in problems(&running, wanted, group, cx) {
+        // A rule has one error for each path.
+        let problem = problems(&running, wanted, group, cx).join(". Its ");
+        if !problem.is_empty() {
             let message = format!("{} still runs as before the removal, and its {problem}", quote(name));
             report.error(database.group_path(group), Reason::Forbidden, problem, message);
         }
