@@ -68,12 +68,12 @@ fn replicas(spec: &MultiOrchSpec, cell: &str) -> i32 {
     }
 }
 
-/// The time for which an orchestrator leaves an election to the operator and to others: 15 s, and 10 s for each one before it
-/// in the order of the names. The parts of a duration add up.
+/// The time for which an orchestrator leaves an election to the operator and to others: 30 s, and 10 s for each one before it
+/// in the order of the names. So none interrupts a handover for which the gateways still wait. The parts of a duration add up.
 fn turn(spec: &MultiOrchSpec, cell: &str) -> String {
     let before: i64 =
         spec.cells.iter().filter(|other| other.name.as_str() < cell).map(|_| i64::from(spec.replicas)).sum();
-    format!("{}s$(POD_INDEX)0s", 15 + 10 * before)
+    format!("{}s$(POD_INDEX)0s", 30 + 10 * before)
 }
 
 fn pod<'a>(orch: &'a MultiOrch, cell: &'a OrchCell, labels: &'a Labels) -> Pod<'a> {

@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn orchestrators_take_turns_from_revision_7() {
     for (revision, expected, jitter, threshold) in
-        [(6, [12; 4], None, "10s"), (7, [15, 25, 35, 45], Some("0s"), "24h")]
+        [(6, [12; 4], None, "10s"), (7, [30, 40, 50, 60], Some("0s"), "24h")]
     {
         let mut cluster = sample();
         cluster.spec.workload_revision = Some(revision);

@@ -1740,7 +1740,9 @@ spec:
                       description: A recurring time in which voluntary disruptions may begin.
                       properties:
                         cron:
-                          description: "Start of the window: minute, hour, day of month, month and day of week, for example `0 2 * * 0`."
+                          description: |-
+                            Start of the window: minute, hour, day of month, month and day of week, for example `0 2 * * 0`. `Tue#2` is
+                            the second Tuesday of a month.
                           maxLength: 128
                           type: string
                         duration:
