@@ -15,14 +15,18 @@ use crate::controllers::child::topology;
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
 
+/// Number of passes in which the gateways are told about a loss. One whose member of etcd has died with the same node hears
+/// nothing until it has found another.
+const DROPS: usize = 8;
+
 /// The poolers that were lost, by their pods.
 #[derive(Default)]
 pub struct Lost(BTreeMap<String, Loss>);
 
 struct Loss {
     address: IpAddr,
-    /// True once the gateways have dropped their connections.
-    is_dropped: bool,
+    /// Number of times that the gateways were told to drop their connections.
+    drops: usize,
 }
 
 impl Lost {
@@ -36,10 +40,10 @@ impl Lost {
             let Some(address) = address(pod) else { continue };
             let is_standby = roles.is_led() && roles.primary.as_ref() != Some(pod);
             if member.is_lost {
-                let loss = self.0.entry(pod.clone()).or_insert(Loss { address, is_dropped: false });
-                due.extend((is_standby && !loss.is_dropped).then(|| pod.clone()));
+                let loss = self.0.entry(pod.clone()).or_insert(Loss { address, drops: 0 });
+                due.extend((is_standby && loss.drops < DROPS).then(|| pod.clone()));
             } else if let Some(loss) = self.0.get(pod).filter(|_| member.role.is_some()) {
-                if loss.is_dropped || loss.address != address {
+                if loss.drops > 0 || loss.address != address {
                     due.push(pod.clone());
                 } else {
                     self.0.remove(pod);
@@ -52,7 +56,7 @@ impl Lost {
     /// Notes that the gateways were told.
     fn note(&mut self, pod: &str, is_lost: bool) {
         match self.0.get_mut(pod) {
-            Some(loss) if is_lost => loss.is_dropped = true,
+            Some(loss) if is_lost => loss.drops += 1,
             _ => drop(self.0.remove(pod)),
         }
     }
@@ -95,9 +99,10 @@ mod tests {
             (
                 vec![(lost(), Some(1)), (lost(), None), (lost(), Some(2)), (answers(), Some(2))],
                 vec![3_usize],
-                vec![0, 3],
+                vec![0, 2, 3],
             ),
-            (vec![(lost(), Some(1)), (lost(), Some(2))], vec![], vec![0]),
+            (vec![(lost(), Some(1)), (lost(), Some(2))], vec![], vec![0, 1]),
+            (vec![(lost(), Some(1)); DROPS + 2], vec![], (0..DROPS).collect()),
             (vec![(lost(), Some(1)), (answers(), Some(1)), (answers(), Some(2))], vec![], vec![0, 1]),
             (
                 vec![(answers(), Some(1)), (lost(), None), (ended(), Some(2)), (answers(), Some(2))],
