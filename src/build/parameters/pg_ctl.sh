@@ -118,6 +118,11 @@ if [ "$1" = start ]; then
         set -- "$@" -o "-c hba_file=$VOLUME/pg_hba.conf"
     fi
 
+    # After the crash of one session, the server would recover by itself, and so without `keep_clients_out`.
+    if [ -n "${POOLER_ROLE:-}" ] && ! grep -qs ^restart_after_crash "$directory/postgresql.conf"; then
+        set -- "$@" -o "-c restart_after_crash=off"
+    fi
+
     if [ -n "${POSTGRESQL_LOG:-}" ]; then
         # The last option counts. pgctld names a file in the data, which would be part of each backup.
         set -- "$@" -l "$POSTGRESQL_LOG"

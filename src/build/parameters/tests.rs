@@ -217,7 +217,7 @@ fn the_socket_is_trusted_only_if_poolers_have_their_own_role() {
     assert_eq!(with_scripts(17, WILLING, start), "start\n");
     assert_eq!(
         with_scripts(17, WILLING, &format!("export POOLER_ROLE=own; {start}")),
-        "start -o -c hba_file=/pg_hba.conf\nlocal all postgres,own trust\nrules\n"
+        "start -o -c hba_file=/pg_hba.conf -o -c restart_after_crash=off\nlocal all postgres,own trust\nrules\n"
     );
 }
 

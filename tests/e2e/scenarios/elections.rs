@@ -70,8 +70,13 @@ async fn restarted_standby(trial: Trial<'_>) -> anyhow::Result<()> {
 /// The journal repeats a write whose commit was waiting for a standby. If it found the row, it would count as acknowledged.
 pub async fn a_restarted_primary_shows_no_lone_commit(bench: &mut Bench) -> anyhow::Result<()> {
     const KEPT_OUT: &str = "until sql '' 2>&1 | grep -q 'no pg_hba.conf entry'; do sleep 0.5; done";
+    const ONE_CRASHES: &str =
+        r#"kill -s KILL "$(sql "select pid from pg_stat_activity where backend_type = 'walwriter'")""#;
     let trial = Trial::begin(bench, "the primary restarts without standbys").await?;
-    trial.run(&[Down(First), Down(Second), Crash(Primary)]).await?;
+    trial.run(&[Down(First), Down(Second)]).await?;
+    trial.shell(Primary, ONE_CRASHES, "").await?;
+    trial.shell(Primary, KEPT_OUT, "").await?;
+    trial.run(&[Crash(Primary)]).await?;
     trial.shell(Primary, KEPT_OUT, "").await?;
     trial.end_after(&[Wait(Duration::from_secs(3)), Down(Primary), Up(First), Up(Second), Writes]).await
 }
