@@ -37,7 +37,7 @@ pub fn annotate(template: &mut PodTemplateSpec, name: &str, value: Option<&Strin
     }
 }
 
-/// Makes the kernel close an idle connection 30 s after its peer has died. Multigres v0.1.0 sends no pings to etcd, so a
+/// Makes the kernel close an idle connection soon after its peer has died. Multigres v0.1.0 sends no pings to etcd, so a
 /// watch would miss all changes for two hours after the node of its member has failed.
 pub fn add_keepalives(template: &mut PodTemplateSpec, settings: &PodSettings) {
     if settings.has(Feature::Keepalives) {
@@ -46,7 +46,9 @@ pub fn add_keepalives(template: &mut PodTemplateSpec, settings: &PodSettings) {
             value: value.to_string(),
         };
         let context = template.spec.get_or_insert_default().security_context.get_or_insert_default();
-        context.sysctls = Some([("time", 10), ("intvl", 5), ("probes", 4)].map(sysctl).into());
+        // The gateways must hear of the operator's election, which is quicker than that of the orchestrators.
+        let (time, interval) = if settings.has(Feature::FallbackElections) { (2, 1) } else { (10, 5) };
+        context.sysctls = Some([("time", time), ("intvl", interval), ("probes", 4)].map(sysctl).into());
     }
 }
 
