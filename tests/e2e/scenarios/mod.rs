@@ -215,6 +215,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(volumes::volumes_grow_online, "Volumes are expanded"),
     scenario!(volumes::a_full_volume_causes_a_failover, "A volume is full"),
     scenario!(volumes::a_lost_volume_is_restored_from_a_backup, "A volume is lost"),
+    scenario!(volumes::the_status_names_the_remedy, "A person gives an instance a new volume"),
     scenario!(volumes::a_lost_instance_is_recreated, "An instance cannot be repaired"),
     scenario!(
         volumes::volumes_grow_while_a_pool_shrinks,

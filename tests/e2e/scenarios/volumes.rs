@@ -9,6 +9,8 @@ use kube::runtime::wait::await_condition;
 use kube::{Api, ResourceExt};
 use multigres_crds::labels;
 use multigres_crds::v1alpha1::Truth;
+use serde_json::json;
+use testbed::Node;
 use tokio::time::{sleep, timeout};
 
 use super::backups::newest_backup;
@@ -159,20 +161,10 @@ pub async fn a_lost_instance_is_recreated(bench: &mut Bench) -> anyhow::Result<(
     let database = "    - name: users_db\n      spec:\n";
     let allowed = format!("{database}        replaceLostInstances: true\n");
     cluster.change(&[(database, &allowed)]).await?;
-    let seen = cluster.settled().await?;
-    let standby = member(cluster, &seen).await?;
-    let pod = seen.pod(&standby).context("it is a pod")?;
-    let (claim, container) = (data_claim(pod)?, container(pod, "pgctld")?);
+    let (standby, episode) = destroy_standby(cluster, node).await?;
+    let claim = data_claim(&cluster.api::<Pod>().get(&standby).await?)?;
     let claims: Api<PersistentVolumeClaim> = cluster.api();
     let lost = claims.get(&claim).await?.uid();
-    let episode = Episode::begin(cluster, "the data of a standby destroyed");
-    let destroy = ["rm", "/data/pg_data/global/pg_control"];
-    cluster.exec(&standby, &destroy).await?;
-    let killed = postmaster(&node.processes(&container).await?).context("no postmaster")?;
-    node.signal("KILL", &killed).await?;
-    cluster
-        .report
-        .command(&format!("kubectl exec {standby} -- {}; kill -9 {}", destroy.join(" "), killed.pid), "");
     let is_another = |claim: Option<&PersistentVolumeClaim>| claim.is_some_and(|claim| claim.uid() != lost);
     timeout(REPLACEMENT_TIMEOUT, await_condition(claims, &claim, is_another))
         .await
@@ -181,6 +173,40 @@ pub async fn a_lost_instance_is_recreated(bench: &mut Bench) -> anyhow::Result<(
     cluster.show(&["get", "events", "--field-selector", "reason=InstanceReplaced"]).await?;
     episode.end(cluster).await?;
     cluster.copied_to(&standby).await
+}
+
+/// Without `replaceLostInstances`, the status names the command that gives such an instance a new volume.
+pub async fn the_status_names_the_remedy(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, node) = bench.cluster().await?;
+    let (standby, episode) = destroy_standby(cluster, node).await?;
+    let remedy = |seen: &Seen| {
+        let conditions = json!(seen.shard_status())["conditions"].take();
+        let mut messages =
+            conditions.as_array()?.iter().filter_map(|condition| condition["message"].as_str());
+        messages.find_map(|message| Some(message.split_once("kubectl ")?.1.to_owned()))
+    };
+    let seen =
+        cluster.within(REPLACEMENT_TIMEOUT, "a remedy is named", |seen| remedy(seen).is_some()).await?;
+    let command = remedy(&seen).context("it was named")?;
+    cluster.show(&command.split(' ').collect::<Vec<_>>()).await?;
+    episode.end(cluster).await?;
+    cluster.copied_to(&standby).await
+}
+
+/// Damages the data of a standby beyond what a rewind mends, and returns its pod.
+async fn destroy_standby(cluster: &Cluster, node: &Node) -> anyhow::Result<(String, Episode)> {
+    let seen = cluster.settled().await?;
+    let standby = member(cluster, &seen).await?;
+    let container = container(seen.pod(&standby).context("it is a pod")?, "pgctld")?;
+    let episode = Episode::begin(cluster, "the data of a standby destroyed");
+    let destroy = ["rm", "/data/pg_data/global/pg_control"];
+    cluster.exec(&standby, &destroy).await?;
+    let killed = postmaster(&node.processes(&container).await?).context("no postmaster")?;
+    node.signal("KILL", &killed).await?;
+    cluster
+        .report
+        .command(&format!("kubectl exec {standby} -- {}; kill -9 {}", destroy.join(" "), killed.pid), "");
+    Ok((standby, episode))
 }
 
 /// A standby that has promised a term. An instance that was created after the last failover has not.
