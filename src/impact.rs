@@ -48,7 +48,7 @@ const SETTINGS: [(&str, &str); 7] = [
 /// Names of fields that say nothing without the field above them.
 const INNER_FIELDS: [&str; 3] = ["name", "key", "items"];
 
-/// What happens to volumes, with the policy that decides it.
+/// The fate of volumes, with the policy that decides it.
 const KEPT: &str = "kept (Retain)";
 const DELETED: &str = "deleted (Delete)";
 
@@ -103,7 +103,42 @@ impl Disruption {
 /// A consequence as one line of text.
 type Consequence = (Disruption, String);
 
-fn typed((kind, text): Consequence) -> impact::Consequence {
+/// A consequence, and its volumes if the retention policy decides about any.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Line {
+    kind: Disruption,
+    text: String,
+    volumes: Option<Volumes>,
+}
+
+/// The volumes that leave with a removal or a scale-down.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Volumes {
+    /// The part that is removed or shrinks.
+    part: String,
+    /// Its number of volumes before and after.
+    counts: [i64; 2],
+    /// True if at least one is deleted.
+    are_deleted: bool,
+}
+
+impl Line {
+    fn deleted(&self) -> Option<&Volumes> {
+        self.volumes.as_ref().filter(|volumes| volumes.are_deleted)
+    }
+
+    fn kept(&self) -> Option<&Volumes> {
+        self.volumes.as_ref().filter(|volumes| !volumes.are_deleted)
+    }
+}
+
+impl From<Consequence> for Line {
+    fn from((kind, text): Consequence) -> Self {
+        Self { kind, text, volumes: None }
+    }
+}
+
+fn typed(Line { kind, text, .. }: Line) -> impact::Consequence {
     impact::Consequence { severity: kind.severity(), text }
 }
 
@@ -136,11 +171,11 @@ impl ImpactCalculator {
         cluster: &MultigresCluster,
     ) -> Vec<impact::Consequence> {
         let all = self.all(Changes::of_children(before, after), cluster, cluster);
-        all.into_iter().filter(|(kind, _)| !kind.is_immediate()).map(typed).collect()
+        all.into_iter().filter(|line| !line.kind.is_immediate()).map(typed).collect()
     }
 
     /// All consequences, the most disruptive first.
-    fn all(&self, changes: Changes, old: &MultigresCluster, new: &MultigresCluster) -> BTreeSet<Consequence> {
+    fn all(&self, changes: Changes, old: &MultigresCluster, new: &MultigresCluster) -> BTreeSet<Line> {
         let Changes { before, after, served } = changes;
         let reasons = Reasons {
             revision: revision(&before, new),
@@ -154,13 +189,13 @@ impl ImpactCalculator {
         consequences.extend(contents::changed(&before, &after));
         let before = managed_by(new, parts(before, &self.environment));
         let after = parts(after, &self.environment);
-        consequences.extend(removals(&before, &after, new));
+        let mut lines = removals(&before, &after, new);
         consequences.extend(restarts(&before, &after, &reasons));
         for (part, before, after) in kept(&before, &after) {
-            consequences.extend(scaling(part, before, after, resolve::retention(&new.spec)));
+            lines.extend(scaling(part, before, after, resolve::retention(&new.spec)));
             consequences.extend(growth(part, before, after));
         }
-        consequences.into_iter().collect()
+        consequences.into_iter().map(Line::from).chain(lines).collect()
     }
 }
 
@@ -233,7 +268,7 @@ fn kept<'p>(before: &'p Parts, after: &'p Parts) -> impl Iterator<Item = (&'p Pa
 }
 
 /// Lists removed parts. If a larger part is removed, the parts within it are not listed.
-fn removals(before: &Parts, after: &Parts, new: &MultigresCluster) -> Vec<Consequence> {
+fn removals(before: &Parts, after: &Parts, new: &MultigresCluster) -> Vec<Line> {
     let policy = resolve::retention(&new.spec).deleted();
     let templates = new.spec.databases.iter().flat_map(|databases| &databases.templates);
     let groups = |DatabaseTemplate { spec, .. }: &DatabaseTemplate| -> Vec<String> {
@@ -268,8 +303,10 @@ fn removals(before: &Parts, after: &Parts, new: &MultigresCluster) -> Vec<Conseq
                 .filter(|(number, ..)| *number > 0)
                 .map(|(number, thing, fate)| format!("{} {fate}", count(number, thing)))
                 .collect();
-        let disruption = if lost > 0 { Disruption::VolumesDeleted } else { Disruption::Removed };
-        (!parts.is_empty()).then(|| (disruption, format!("{what} removed: {}", parts.join(", "))))
+        let kind = if lost > 0 { Disruption::VolumesDeleted } else { Disruption::Removed };
+        let text = format!("{what} removed: {}", parts.join(", "));
+        let volumes = Volumes { part: what, counts: [lost + retained, 0], are_deleted: lost > 0 };
+        (!parts.is_empty()).then_some(Line { kind, text, volumes: (lost + retained > 0).then_some(volumes) })
     };
     removed.into_iter().filter_map(line).collect()
 }
@@ -384,7 +421,7 @@ fn images(old: &Manifest, new: &Manifest) -> Option<String> {
     }
 }
 
-fn scaling(part: &Part, before: &Built, after: &Built, retention: RetentionPolicy) -> Option<Consequence> {
+fn scaling(part: &Part, before: &Built, after: &Built, retention: RetentionPolicy) -> Option<Line> {
     let (old, new) = (before.pods(), after.pods());
     if old == new {
         return None;
@@ -392,15 +429,20 @@ fn scaling(part: &Part, before: &Built, after: &Built, retention: RetentionPolic
     let unit = if part.shard().is_some() { "instances" } else { "pods" };
     let line = format!("{part}: {old} → {new} {unit}");
     Some(if new > old {
-        (Disruption::ScaledUp, line)
+        (Disruption::ScaledUp, line).into()
     } else if before.volumes() == 0 {
-        (if new == 0 { Disruption::Stopped } else { Disruption::ScaledDown }, line)
+        (if new == 0 { Disruption::Stopped } else { Disruption::ScaledDown }, line).into()
     } else if part.shard().is_none() {
-        (Disruption::VolumesDeleted, format!("{line}; the volumes of removed members are deleted"))
-    } else if retention.scaled() == Retention::Delete {
-        (Disruption::VolumesDeleted, format!("{line}; volumes are {DELETED}"))
+        (Disruption::VolumesDeleted, format!("{line}; the volumes of removed members are deleted")).into()
     } else {
-        (Disruption::InstancesRemoved, format!("{line}; volumes are {KEPT}"))
+        let are_deleted = retention.scaled() == Retention::Delete;
+        let (kind, fate) = if are_deleted {
+            (Disruption::VolumesDeleted, DELETED)
+        } else {
+            (Disruption::InstancesRemoved, KEPT)
+        };
+        let volumes = Some(Volumes { part: part.to_string(), counts: [old, new], are_deleted });
+        Line { kind, text: format!("{line}; volumes are {fate}"), volumes }
     })
 }
 

@@ -15,7 +15,7 @@ use multigres_webhooks::knowledge::impact::{Plan, Severity, is_held, is_observed
 use multigres_webhooks::knowledge::lookup::{Known, Lookup};
 
 use super::changes::Changes;
-use super::{Consequence, DELETED, ImpactCalculator, KEPT, safeguards, typed};
+use super::{ImpactCalculator, Line, safeguards, typed};
 
 /// The plan of an update. Most updates follow from the two specs, and read no cache.
 pub fn plan(
@@ -44,31 +44,38 @@ pub fn plan(
     };
     let [earlier, mut whole] = ways.unwrap_or_default();
     // If the specs and the cache disagree about volumes, they are not promised to stay.
-    let deletions = whole.iter().chain(&added).filter(|(_, text)| text.contains(DELETED));
-    let losses: HashSet<String> = deletions.map(|(_, text)| subject(text).to_owned()).collect();
+    let deletions = whole.iter().chain(&added).filter_map(Line::deleted);
+    let losses: HashSet<String> = deletions.map(|volumes| volumes.part.clone()).collect();
     for lines in [&mut added, &mut whole] {
-        lines.retain(|(_, text)| !(text.contains(KEPT) && losses.contains(subject(text))));
+        lines.retain(|line| line.kept().is_none_or(|kept| !losses.contains(&kept.part)));
     }
     // To keep volumes after all needs no approval.
-    let spared: HashSet<String> = earlier.iter().map(|(_, text)| text.replace(DELETED, KEPT)).collect();
-    added.extend(whole.difference(&earlier).filter(|(_, text)| !spared.contains(text)).cloned());
-    added.extend(safeguards::given_up(old, new));
+    let doomed: HashSet<_> =
+        earlier.iter().filter_map(Line::deleted).map(|volumes| (&volumes.part, volumes.counts)).collect();
+    added.extend(
+        whole
+            .difference(&earlier)
+            .filter(|line| line.kept().is_none_or(|kept| !doomed.contains(&(&kept.part, kept.counts))))
+            .cloned(),
+    );
+    added.extend(safeguards::given_up(old, new).into_iter().map(Line::from));
+    added.extend(safeguards::shrinking(old, new));
 
     let mut told = added.clone();
     // A new policy does not reach the parts that are leaving, which the user may expect.
     told.extend(
         whole
             .iter()
-            .filter(|line| starts || !earlier.contains(*line) || (raises && line.1.contains(KEPT)))
+            .filter(|line| starts || !earlier.contains(*line) || (raises && line.kept().is_some()))
             .cloned(),
     );
     let needs_window =
-        told.iter().any(|(kind, _)| kind.severity() >= Severity::Disruptive && !kind.is_immediate());
+        told.iter().any(|Line { kind, .. }| kind.severity() >= Severity::Disruptive && !kind.is_immediate());
     let mut lines = readable(told.into_iter().map(typed));
     if new.spec.paused == Some(true) && !lines.is_empty() {
         lines.insert(0, "paused: no change takes effect until the cluster is unpaused".to_owned());
     }
-    let deletes_volumes = added.iter().any(|(_, text)| text.contains(DELETED));
+    let deletes_volumes = added.iter().any(|line| line.deleted().is_some());
     Plan {
         lines,
         added: added.into_iter().map(typed).collect(),
@@ -76,11 +83,6 @@ pub fn plan(
         deletes_volumes,
         is_incomplete,
     }
-}
-
-/// The part that a line is about.
-fn subject(line: &str) -> &str {
-    line.split_once(':').map_or(line, |(subject, _)| subject)
 }
 
 /// True if the awaited window is open or about to open, so that the children may change at any moment.
@@ -128,7 +130,7 @@ fn from_running(
     old: &MultigresCluster,
     new: &MultigresCluster,
     lookup: &dyn Lookup,
-) -> Option<[BTreeSet<Consequence>; 2]> {
+) -> Option<[BTreeSet<Line>; 2]> {
     let Known::Yes(mut running) = lookup.controlled_children(old) else { return None };
     let [before, after] = [old, new].map(resolve::children);
     if let Known::Yes(all) = lookup.children(&old.namespace().unwrap_or_default(), &old.name_any()) {
@@ -160,5 +162,45 @@ fn adopt_kind<K: ChildType + Clone + 'static>(children: &mut Children, wanted: &
             adopted.meta_mut().clone_from(child.meta());
             adopted.add_to(children);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+    use crate::build::Environment;
+
+    /// Adds a shard that `Delete` has not reached.
+    struct Mixed;
+
+    impl Lookup for Mixed {
+        fn controlled_children(&self, cluster: &MultigresCluster) -> Known<Children> {
+            let mut children = resolve::children(cluster);
+            let mut other = children.shards[0].clone();
+            (other.metadata.name, other.spec.table_group) = (Some("other".to_owned()), "other".to_owned());
+            other.spec.persistent_volume_claim_retention_policy.when_deleted = Some(Retention::Retain);
+            children.shards.push(other);
+            Known::Yes(children)
+        }
+    }
+
+    #[test]
+    fn a_removal_that_keeps_only_some_volumes_is_announced() {
+        let mut old: Value =
+            serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        old["spec"]["persistentVolumeClaimRetentionPolicy"] = json!({"whenDeleted": "Delete"});
+        old["spec"]["paused"] = json!(true);
+        old["status"] = json!({});
+        let old: MultigresCluster = from_value(old).unwrap();
+        let mut new = old.clone();
+        new.spec.databases = None;
+        let found = plan(&ImpactCalculator { environment: Environment::default() }, &old, &new, &Mixed);
+        assert!(found.deletes_volumes, "{found:?}");
+        assert!(
+            found.added[0].text.ends_with("4 volumes deleted (Delete), 4 volumes kept (Retain)"),
+            "{found:?}"
+        );
     }
 }

@@ -5,7 +5,7 @@ use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, PROGRESSING, 
 use multigres_webhooks::knowledge::impact::{is_held, is_observed};
 
 use super::contents::CUTOVER;
-use super::{Consequence, DELETED, Disruption};
+use super::{Consequence, DELETED, Disruption, Line, Volumes};
 
 /// Lists what an update gives up.
 pub fn given_up(old: &MultigresCluster, new: &MultigresCluster) -> Vec<Consequence> {
@@ -13,12 +13,6 @@ pub fn given_up(old: &MultigresCluster, new: &MultigresCluster) -> Vec<Consequen
     if old.spec.deletion_protection == Some(true) && new.spec.deletion_protection != Some(true) {
         let line = "deletionProtection ends: the cluster can be deleted without approval";
         lines.push((Disruption::GivenUp, line.to_owned()));
-    }
-    let scaled = [old, new].map(|cluster| resolve::retention(&cluster.spec).scaled());
-    if scaled == [Retention::Retain, Retention::Delete] && may_shrink(old) {
-        let line =
-            format!("whenScaled: if a pool is still shrinking, the volumes that leave it are {DELETED}");
-        lines.push((Disruption::GivenUp, line));
     }
     for DatabaseTemplate { name, spec } in
         old.spec.databases.iter().flat_map(|databases| &databases.templates)
@@ -45,6 +39,16 @@ pub fn given_up(old: &MultigresCluster, new: &MultigresCluster) -> Vec<Consequen
         }
     }
     lines
+}
+
+/// Announces that `whenScaled: Delete` also reaches a scale-down that has begun.
+pub(super) fn shrinking(old: &MultigresCluster, new: &MultigresCluster) -> Option<Line> {
+    let scaled = [old, new].map(|cluster| resolve::retention(&cluster.spec).scaled());
+    (scaled == [Retention::Retain, Retention::Delete] && may_shrink(old)).then(|| Line {
+        kind: Disruption::GivenUp,
+        text: format!("whenScaled: if a pool is still shrinking, the volumes that leave it are {DELETED}"),
+        volumes: Some(Volumes { are_deleted: true, ..Volumes::default() }),
+    })
 }
 
 /// True unless all earlier changes have ended. A shard removes its instances one by one, long after its spec has changed.
