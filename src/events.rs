@@ -1,12 +1,22 @@
 //! Publishes Kubernetes Events about the operator's actions and problems.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::Client;
 use kube::runtime::events::{Event, EventType, Recorder, Reporter};
+use parking_lot::Mutex;
 use strum::{EnumIter, EnumMessage, IntoStaticStr};
+use tokio::time::Instant;
 
 use crate::api_error;
+
+/// Time for which an Event is merged with equal ones. A [`Recorder`] forgets it then.
+const MERGE_PERIOD: Duration = Duration::from_mins(6);
+/// Number of different notes that one subject gets in that time. Further ones share one Event.
+const MAX_NOTES: usize = 5;
 
 /// The reason of an Event. `docs/status.md` is generated from the comments here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumIter, EnumMessage, IntoStaticStr)]
@@ -126,27 +136,29 @@ impl EventReason {
 #[derive(Clone)]
 pub struct Events {
     client: Client,
-    /// Keeps each Event for some minutes, so that equal ones are merged.
+    recent: Arc<Mutex<Vec<Series>>>,
+}
+
+/// Events that are merged. A [`Recorder`] ignores notes and repeats the first, so each note has its own.
+struct Series {
+    /// The objects and the reason.
+    subject: String,
+    /// None for the notes beyond [`MAX_NOTES`].
+    note: Option<String>,
+    last: Instant,
     recorder: Recorder,
 }
 
 impl Events {
     /// A publisher that uses this client.
     pub fn new(client: Client) -> Self {
-        let recorder = Recorder::new(client.clone(), Reporter::from("multigres-operator"));
-        Self { client, recorder }
+        Self { client, recent: Arc::default() }
     }
 
     /// Publishes a normal Event that is not merged with later ones. So nothing is kept of it, which would take 4 KB for
     /// each of many new clusters.
     pub async fn once(&self, about: &ObjectReference, reason: EventReason, note: String) {
-        self.apart().normal(about, reason, note).await;
-    }
-
-    /// A publisher whose Events are not merged with earlier ones.
-    #[must_use]
-    pub fn apart(&self) -> Self {
-        Self::new(self.client.clone())
+        Self::new(self.client.clone()).normal(about, reason, note).await;
     }
 
     /// Publishes a normal Event.
@@ -190,8 +202,29 @@ impl Events {
         self.publish(EventType::Warning, about, None, reason, condition.message.clone()).await;
     }
 
-    /// Publishes an Event. A failure is only logged. Kubernetes merges Events that differ only in their notes, and
-    /// keeps the first note. So an Event about one of several pods must name the pod.
+    /// The recorder that merges a note with equal ones, and the text to publish.
+    fn recorder(&self, subject: String, note: String) -> (Recorder, String) {
+        let mut recent = self.recent.lock();
+        recent.retain(|series| series.last.elapsed() < MERGE_PERIOD);
+        let known = recent
+            .iter()
+            .filter(|series| series.subject == subject)
+            .filter_map(|series| series.note.as_ref());
+        let (text, note) = if known.filter(|other| **other != note).count() < MAX_NOTES {
+            (note.clone(), Some(note))
+        } else {
+            (format!("Similar Events are combined. The first was: {note}"), None)
+        };
+        let found = recent.iter().position(|series| series.subject == subject && series.note == note);
+        let recorder = match found {
+            Some(index) => recent.swap_remove(index).recorder,
+            None => Recorder::new(self.client.clone(), Reporter::from("multigres-operator")),
+        };
+        recent.push(Series { subject, note, last: Instant::now(), recorder: recorder.clone() });
+        (recorder, text)
+    }
+
+    /// Publishes an Event. A failure is only logged.
     async fn publish(
         &self,
         type_: EventType,
@@ -200,6 +233,8 @@ impl Events {
         reason: &str,
         note: String,
     ) {
+        let other = secondary.as_ref().map(|other| &other.name);
+        let (recorder, note) = self.recorder(format!("{:?} {other:?} {reason}", about.uid), note);
         let note: String = note.chars().take(1000).collect();
         let event = Event {
             type_,
@@ -209,7 +244,7 @@ impl Events {
             action: reason.to_owned(),
             secondary,
         };
-        if let Err(error) = self.recorder.publish(&event, about).await {
+        if let Err(error) = recorder.publish(&event, about).await {
             if api_error::is_namespace_terminating(&error) {
                 return;
             }

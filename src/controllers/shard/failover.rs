@@ -15,7 +15,7 @@ use super::task::{Running, Task};
 use crate::build::ports::POOLER_GRPC;
 use crate::controllers::child::topology;
 use crate::controllers::context::Context;
-use crate::events::{EventReason, Events};
+use crate::events::EventReason;
 use crate::metrics::ShardFacts;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -30,8 +30,6 @@ pub struct Primary {
     probe: Option<(SocketAddr, AbortOnDropHandle<()>)>,
     /// The last term whose failover was announced.
     announced: Option<i64>,
-    /// The reason for which the last election has failed, and its publisher. A merged Event would keep an earlier reason.
-    failure: Option<(String, Events)>,
 }
 
 impl Primary {
@@ -55,7 +53,7 @@ pub async fn record_primary(cx: &Context, shard: &MultiShard, roles: &Roles) {
     if let Some(former) = cx.shards.with(shard, |known| known.primary.replace(recorded, primary, roles.term))
     {
         let note = format!("Pod {primary} became the primary; before, it was {former}");
-        cx.events.apart().of_pod(&shard.object_ref(&()), primary, EventReason::PrimaryChanged, note).await;
+        cx.events.of_pod(&shard.object_ref(&()), primary, EventReason::PrimaryChanged, note).await;
     }
 }
 
@@ -102,11 +100,7 @@ pub async fn elect(
         if let Err(why) = result {
             let note = format!("No primary was elected: {why}. The operator tries again");
             tracing::warn!(note, "an election failed");
-            let events = cx.shards.with(shard, |known| {
-                known.primary.failure.take_if(|(last, _)| *last != why);
-                known.primary.failure.get_or_insert_with(|| (why, cx.events.apart())).1.clone()
-            });
-            events.warning(&shard.object_ref(&()), EventReason::ElectionFailed, note).await;
+            cx.events.warning(&shard.object_ref(&()), EventReason::ElectionFailed, note).await;
         }
     });
     announce(shard, cx, vacancy, to).await;

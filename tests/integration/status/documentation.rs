@@ -69,7 +69,8 @@ bucket, this needs revision 5. Then [immutable fields can be corrected](troubles
 ## Events
 
 The operator publishes one Event for each of its actions and for each problem. If a cluster is stalled, the Event has the
-reason of the condition.
+reason of the condition. Equal Events are merged. After five different messages with one reason in six minutes, further
+ones about that object are combined.
 
 | Event | meaning |
 |---|---|

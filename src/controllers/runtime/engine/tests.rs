@@ -11,6 +11,7 @@ use crate::topology::Absent;
 mod broken;
 mod certificates;
 mod ending;
+mod events;
 mod foreign;
 mod instances;
 mod logins;
