@@ -54,7 +54,9 @@ fn doubtful_extensions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             }
             if before.schema.as_deref().unwrap_or("public") != extension.schema.as_deref().unwrap_or("public")
             {
-                warn("stays in its schema; move it with ALTER EXTENSION and SET SCHEMA");
+                warn(
+                    "stays in its schema if installed; if it is relocatable, use ALTER EXTENSION SET SCHEMA",
+                );
             }
         }
     }
@@ -120,8 +122,7 @@ mod tests {
         };
         let lower =
             "\"short\": extension \"cube\" cannot go back to a lower version; keep the one that is installed";
-        let moved =
-            "\"short\": extension \"cube\" stays in its schema; move it with ALTER EXTENSION and SET SCHEMA";
+        let moved = "\"short\": extension \"cube\" stays in its schema if installed; if it is relocatable, use ALTER EXTENSION SET SCHEMA";
         update(
             "W47",
             &[
