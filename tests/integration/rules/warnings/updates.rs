@@ -1,0 +1,63 @@
+//! Cases of warnings about updates.
+
+use super::*;
+
+/// Warnings about updates of the valid cluster, which is paused and has no children.
+pub const CHANGED: &[Warned] = &[
+    (
+        "W12",
+        |c| database(c, 0)["name"] = json!("renamed"),
+        "data is not moved: database \"short\" is removed and \"renamed\" is created empty",
+        |c| {
+            c["spec"]["databases"]["templates"].as_array_mut().unwrap().remove(0);
+        },
+    ),
+    (
+        "W19",
+        |c| c["spec"]["forceRolloutAt"] = json!("2026-01-02T03:04:05Z"),
+        "forceRolloutAt: for 1 h, outdated pods are replaced one at a time in shards without a primary for 5 min",
+        |c| c["spec"]["deletionProtection"] = json!(true),
+    ),
+    (
+        "W16",
+        |c| c["spec"]["paused"] = json!(false),
+        "unpausing creates 10 objects, such as MultiAdmin \"sound-admin\"",
+        |c| c["spec"]["deletionProtection"] = json!(true),
+    ),
+    (
+        "U11",
+        |c| stored_at(c, "https://s3.example.com"),
+        "keep the former location and its keys until BackedUp is True again",
+        |c| c["spec"]["deletionProtection"] = json!(true),
+    ),
+    (
+        "B04",
+        |c| c["spec"]["backup"] = json!({"retention": {"full": 1}}),
+        "\"short\": 1 of 2 full backups will be deleted; restores reach back to 2 Jan, not 1 Jan",
+        |c| c["spec"]["backup"] = json!({"retention": {"full": 2}}),
+    ),
+    (
+        "L03",
+        |c| without(&mut database(c, 0)["spec"], "roles"),
+        "\"short\": role \"app\" can no longer log in; sessions are closed, and nothing is dropped",
+        |c| push(&mut database(c, 0)["spec"]["roles"], json!({"name": "reports", "access": "readOnly"})),
+    ),
+    (
+        "L04",
+        |c| cell(c)["spec"]["multiGateway"]["tls"] = json!({"secretRef": {"name": "gateway"}}),
+        "MultiCell sound-zone-a: the certificate in Secret gateway expires on 2026-01-16 at 03:04 UTC",
+        nothing,
+    ),
+    (
+        "W38",
+        |c| *images(c) = json!({"postgres": "postgres:17.7-bookworm"}),
+        "may sort text differently; run REINDEX DATABASE after the rollout",
+        |c| *images(c) = json!({"postgres": "postgres:17.7-trixie"}),
+    ),
+    (
+        "W18",
+        |c| c["spec"]["workloadRevision"] = json!(1),
+        "workloadRevision 7 → 1 reverts the fixes of later revisions: see docs/revisions.md",
+        nothing,
+    ),
+];
