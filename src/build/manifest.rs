@@ -144,7 +144,7 @@ impl Manifest {
         claim.pointer("/resources/requests/storage")?.as_str()
     }
 
-    /// What Kubernetes does with the volumes of this object if its child is deleted.
+    /// The policy for the volumes of this object if its child is deleted.
     pub fn retention(&self) -> Retention {
         let policy = &self.body["spec"]["persistentVolumeClaimRetentionPolicy"]["whenDeleted"];
         let is_deleted = self.ownership == Ownership::Dependent || *policy == Retention::Delete.as_str();

@@ -1,4 +1,4 @@
-//! What `validate --old` announces, and for which changes it demands approval.
+//! Tests of the plans that `validate --old` prints, and of the approval that it demands.
 
 use serde_json::{Value, json};
 

@@ -101,7 +101,7 @@ pub enum Retention {
 }
 
 impl Retention {
-    /// What happens to the volumes of a part that runs with this policy, if it leaves a spec with that one. They are
+    /// The fate of the volumes of a part that runs with this policy, if it leaves a spec with that one. They are
     /// deleted only if both say so.
     #[must_use]
     pub fn on_leaving(self, spec: Self) -> Self {

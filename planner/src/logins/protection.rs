@@ -64,7 +64,7 @@ pub fn settings_of_superuser(parameters: &StringMap) -> String {
     block(&include_str!("settings.sql").replace(":settings", &settings(parameters)))
 }
 
-/// Those settings, as a literal of JSON.
+/// The superuser's settings, as a literal of JSON.
 fn settings(parameters: &StringMap) -> String {
     let value = |(name, default): (&str, &str)| {
         (name.to_owned(), Value::from(parameters.get(name).map_or(default, String::as_str)))

@@ -39,7 +39,7 @@ enum Switch {
     Cutover,
 }
 
-/// What can happen to the database `b`.
+/// A harmful effect on the database `b`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Harm {
     Removal,
@@ -252,7 +252,7 @@ impl World {
     }
 }
 
-/// What Kubernetes and the shard's controller do if a shard changes like this.
+/// The harm that Kubernetes and the shard's controller do if a shard changes like this.
 fn harms(before: Option<&MultiShardSpec>, after: Option<&MultiShardSpec>) -> Vec<Harm> {
     let mut all = vec![(Harm::Fence, after.is_some_and(cuts_over) && !before.is_some_and(cuts_over))];
     match (before, after) {

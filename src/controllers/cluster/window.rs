@@ -167,7 +167,8 @@ fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
     shard.replace_lost_instances = wanted.replace_lost_instances;
 }
 
-/// Of an import, only a new cutover waits. One that the spec no longer asks for is withdrawn, also with its database.
+/// Passes on the changes of an import, except a new cutover. A cutover that has left the spec is withdrawn, also if its
+/// database has left too.
 fn advance_import(shard: &mut MultiShardSpec, wanted: Option<&MultiShardSpec>) {
     let former = shard.import_from.take();
     shard.import_from.clone_from(wanted.map_or(&former, |wanted| &wanted.import_from));

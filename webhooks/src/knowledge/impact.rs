@@ -24,7 +24,7 @@ pub struct Consequence {
     pub text: String,
 }
 
-/// What an update does.
+/// The effects of an update.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Plan {
     /// The lines that announce it.

@@ -20,7 +20,7 @@ use crate::scenarios::volumes::data_claim;
 
 /// The clients of [`Trial::clients`] that open a new session if a statement takes long.
 pub const HASTY: [usize; 1] = [0];
-/// Those that keep their sessions, and never time out.
+/// The clients that keep their sessions, and never time out.
 pub const PATIENT: [usize; 2] = [1, 2];
 
 /// Gives a script the functions `sql STATEMENT`, and `signal NAME` for all processes of PostgreSQL.
