@@ -11,7 +11,7 @@ use super::{Applier, ApplyError, MANAGER, Version, is_gone, raw};
 use crate::build::Manifest;
 use crate::observe::{ObjectKey, Observed};
 
-/// Field of a StatefulSet or a child that decides if the claims of removed pods are kept.
+/// Field of a StatefulSet that decides if the claims of removed pods are kept.
 const RETENTION_POLICY: &str = "persistentVolumeClaimRetentionPolicy";
 
 impl Applier {
@@ -46,39 +46,25 @@ impl Applier {
         self.merge(&api, key, "scale", scale_patch(&live, replicas)).await.map(drop)
     }
 
-    /// Marks a child as paused, so that its controller writes nothing. Changes nothing else. Returns its version,
-    /// or None if it does not exist.
-    pub async fn pause(
+    /// Merges fields into the spec of a child, unless the API server shows them already. Returns its version, or None
+    /// if it does not exist.
+    pub async fn amend(
         &self,
         resource: &ApiResource,
         key: &ObjectKey,
         owner_uid: &str,
+        purpose: &str,
+        fields: Value,
     ) -> Result<Option<Version>, ApplyError> {
         self.verified.remove(owner_uid, key);
         let api = self.api(resource, &key.namespace);
         let Some(mut live) = self.live(&api, key).await? else { return Ok(None) };
-        if live["spec"]["paused"] != true {
-            live = self.merge(&api, key, "pause", json!({ "spec": { "paused": true } })).await?;
+        let mut spec = live["spec"].clone();
+        json_patch::merge(&mut spec, &fields);
+        if spec != live["spec"] {
+            live = self.merge(&api, key, purpose, json!({ "spec": fields })).await?;
         }
         Ok(Some(Version::of(&live)))
-    }
-
-    /// Makes a child keep its volumes when it is deleted. Changes nothing else.
-    pub async fn retain(
-        &self,
-        resource: &ApiResource,
-        key: &ObjectKey,
-        owner_uid: &str,
-    ) -> Result<(), ApplyError> {
-        self.verified.remove(owner_uid, key);
-        let patch = json!({ "spec": { RETENTION_POLICY: { "whenDeleted": Retention::Retain.as_str() } } });
-        self.merge(&self.api(resource, &key.namespace), key, "retain", patch).await.map(drop)
-    }
-
-    /// Takes the cutover from the import of a shard. Changes nothing else.
-    pub async fn withdraw_cutover(&self, resource: &ApiResource, key: &ObjectKey) -> Result<(), ApplyError> {
-        let patch = json!({ "spec": { "importFrom": { "cutover": null } } });
-        self.merge(&self.api(resource, &key.namespace), key, "withdraw", patch).await.map(drop)
     }
 
     /// Gives a Service the labels and the selector of a manifest, in one request.

@@ -26,9 +26,9 @@ use multigres_crds::v1alpha1::*;
 use multigres_crds::{children_by, labels};
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::knowledge::footprint::{Conflict, Neighbor};
+use serde_json::json;
 
 use super::child::objects::{Application, apply};
-use super::child::volumes::retention::Holder;
 use super::child::{finalizer, topology};
 use super::context::{Context, Error};
 use super::runtime::controller::Controlled;
@@ -179,17 +179,15 @@ async fn pause_children(cluster: &MultigresCluster, cx: &Context, uid: &str) -> 
     let mut result = Application::default();
     for (key, _) in cx.objects.controlled_by(uid) {
         let Some(kind) = ChildKind::named(&key.kind) else { continue };
-        if let Some(child) = Holder::of(cx, &key) {
-            result.troubles.extend(volumes::lower(cluster, cx, kind, &child).await.err());
-        }
+        let mut fields = volumes::retaining(cluster, kind).unwrap_or_default();
+        fields["paused"] = json!(true);
         if kind == ChildKind::MultiShard
             && let Some(shard) = cx.stores.shards.get(&ObjectRef::new(&key.name).within(&key.namespace))
             && is_withdrawn(cluster, &shard.spec)
         {
-            let withdrawn = cx.applier.withdraw_cutover(&kind.resource(), &key).await;
-            result.troubles.extend(withdrawn.err().map(Trouble::from));
+            fields["importFrom"] = json!({ "cutover": null });
         }
-        match cx.applier.pause(&kind.resource(), &key, uid).await {
+        match cx.applier.amend(&kind.resource(), &key, uid, "pause", fields).await {
             Ok(version) => result.versions.extend(version.map(|version| (key, version))),
             Err(error) => result.troubles.push(Trouble::from(&error)),
         }

@@ -3,24 +3,22 @@
 use multigres_crds::kind::{ChildKind, StoredObject};
 use multigres_crds::resolve;
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster, Retention};
+use serde_json::{Value, json};
 
 use crate::controllers::child::volumes::retention::Holder;
 use crate::controllers::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 
-/// Passes `Retain` on to a child that gets no new spec, because it is paused or leaves. Returns true if it lacked it.
-pub async fn lower(
-    cluster: &MultigresCluster,
-    cx: &Context,
-    kind: ChildKind,
-    child: &Holder,
-) -> Result<bool, Trouble> {
-    let lacks_it = child.policy.on_leaving(resolve::retention(&cluster.spec).deleted()) != child.policy;
-    if lacks_it {
-        cx.applier.retain(&kind.resource(), &child.key, cluster.uid_str()).await?;
-    }
-    Ok(lacks_it)
+fn has_volumes(kind: ChildKind) -> bool {
+    matches!(kind, ChildKind::MultiShard | ChildKind::TopoServer)
+}
+
+/// The fields that pass `Retain` on to a child that gets no new spec, because it is paused or leaves.
+pub fn retaining(cluster: &MultigresCluster, kind: ChildKind) -> Option<Value> {
+    let policy = resolve::retention(&cluster.spec).deleted();
+    (has_volumes(kind) && policy == Retention::Retain)
+        .then(|| json!({ "persistentVolumeClaimRetentionPolicy": { "whenDeleted": policy.as_str() } }))
 }
 
 /// Keeps `Delete` from shards whose `Retain` has not reached their volumes yet. A pool may be leaving under it.
@@ -52,9 +50,16 @@ pub async fn may_delete(
     key: &ObjectKey,
 ) -> Result<bool, Trouble> {
     let Some(child) = Holder::of(cx, key) else {
-        return Ok(!matches!(kind, ChildKind::MultiShard | ChildKind::TopoServer));
+        return Ok(!has_volumes(kind));
     };
-    if lower(cluster, cx, kind, &child).await? || !child.is_current {
+    if let Some(fields) = retaining(cluster, kind) {
+        // The cache may not show a `Delete` that was just written.
+        let live = cx.applier.amend(&kind.resource(), key, cluster.uid_str(), "retain", fields).await?;
+        if live.is_none_or(|live| live.generation != child.generation) {
+            return Ok(false);
+        }
+    }
+    if !child.is_current {
         return Ok(false);
     }
     child.secure(cx).await.map(|()| true)

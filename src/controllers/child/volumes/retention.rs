@@ -5,10 +5,11 @@
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Api;
 use kube::runtime::reflector::ObjectRef;
-use multigres_crds::kind::{ChildKind, StoredObject};
-use multigres_crds::v1alpha1::Retention;
+use multigres_crds::kind::ChildKind;
+use multigres_crds::v1alpha1::{Retention, RetentionPolicy};
 use multigres_planner::Reason;
 
 use super::detach::detach;
@@ -24,6 +25,8 @@ pub struct Holder {
     pub policy: Retention,
     /// True if its controller no longer acts on an earlier policy.
     pub is_current: bool,
+    /// Its generation.
+    pub generation: Option<i64>,
     /// Its key.
     pub key: ObjectKey,
     uid: String,
@@ -35,32 +38,29 @@ pub struct Holder {
 impl Holder {
     /// The cached child with this key. None if it has no volumes.
     pub fn of(cx: &Context, key: &ObjectKey) -> Option<Self> {
+        let new =
+            |metadata: &ObjectMeta, observed: Option<i64>, cluster: &str, policy: RetentionPolicy| Self {
+                policy: policy.deleted(),
+                is_current: observed >= metadata.generation,
+                generation: metadata.generation,
+                key: key.clone(),
+                uid: metadata.uid.clone().unwrap_or_default(),
+                cluster: cluster.to_owned(),
+                password: None,
+            };
         match ChildKind::named(&key.kind)? {
             ChildKind::MultiShard => {
                 let shard = cx.stores.shards.get(&ObjectRef::new(&key.name).within(&key.namespace))?;
-                let (spec, status) = (&shard.spec, shard.status.as_ref());
+                let (spec, seen) = (&shard.spec, shard.status.as_ref().and_then(|it| it.observed_generation));
                 Some(Self {
-                    policy: spec.persistent_volume_claim_retention_policy.deleted(),
-                    is_current: status.and_then(|status| status.observed_generation)
-                        >= shard.metadata.generation,
-                    key: key.clone(),
-                    uid: shard.uid_str().to_owned(),
-                    cluster: spec.cluster.clone(),
                     password: spec.password.generated.then(|| spec.password.secret_key_ref.name.clone()),
+                    ..new(&shard.metadata, seen, &spec.cluster, spec.persistent_volume_claim_retention_policy)
                 })
             }
             ChildKind::TopoServer => {
                 let etcd = cx.stores.topo_server.get(&ObjectRef::new(&key.name).within(&key.namespace))?;
-                let (spec, status) = (&etcd.spec, etcd.status.as_ref());
-                Some(Self {
-                    policy: spec.persistent_volume_claim_retention_policy.deleted(),
-                    is_current: status.and_then(|status| status.observed_generation)
-                        >= etcd.metadata.generation,
-                    key: key.clone(),
-                    uid: etcd.uid_str().to_owned(),
-                    cluster: spec.cluster.clone(),
-                    password: None,
-                })
+                let (spec, seen) = (&etcd.spec, etcd.status.as_ref().and_then(|it| it.observed_generation));
+                Some(new(&etcd.metadata, seen, &spec.cluster, spec.persistent_volume_claim_retention_policy))
             }
             ChildKind::MultiAdmin | ChildKind::MultiOrch | ChildKind::MultiCell => None,
         }
