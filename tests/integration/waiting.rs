@@ -197,3 +197,22 @@ async fn a_cutover_is_withdrawn_in_a_paused_cluster() {
     cluster.update(|spec| databases(spec)[1]["spec"]["importFrom"]["cutover"] = json!(false)).await;
     cluster.namespace.until("multishard", SHARD, "withdrawn", |shard| !cuts_over(shard)).await;
 }
+
+/// Two requests race the operator. The volumes stay, whether admission refuses the second one or not.
+#[tokio::test]
+async fn delete_does_not_overtake_retain() {
+    let without_approval = |spec: &mut Value| {
+        delete_volumes(spec);
+        spec.as_object_mut().unwrap().remove("changes");
+    };
+    let cluster = Cluster::create("waiting-overtaken", without_approval).await;
+    let clusters = cluster.namespace.clusters();
+    let removal = json!({"spec": {POLICY: {"whenDeleted": "Retain"}, "databases": {"templates": []}}});
+    clusters.merge("small", removal).await.allowed().assert_warns(KEPT);
+    let delete = || async {
+        let patch = json!({"spec": {POLICY: {"whenDeleted": "Delete"}}});
+        clusters.merge("small", patch).await.is_allowed().then_some(())
+    };
+    eventually("Delete is admitted", delete).await.unwrap();
+    cluster.assert_only_data_stays().await;
+}

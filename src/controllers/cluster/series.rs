@@ -1,5 +1,5 @@
 //! Series of updates, with the real decisions of admission and of the controller. Nothing may be removed, restarted or
-//! fenced without approval, and no volume that was last announced as kept may be deleted.
+//! fenced without approval, and no volume that was announced as kept may be deleted.
 
 use std::collections::BTreeSet;
 
@@ -60,8 +60,24 @@ const LINES: [(Harm, &str, &str); 6] = [
     (Harm::Fence, "database \"b\": cutover", ""),
 ];
 
-/// An update, and the time of the reconciliation that follows. Without one, the next update comes first.
-type Step = (Vec<Switch>, Option<&'static str>);
+/// The work of the operator between two updates.
+#[derive(Clone, Copy, Debug)]
+enum Pass {
+    Skipped,
+    /// It writes the children and the status at this time.
+    Whole(&'static str),
+    /// It writes only the status.
+    Failed,
+    /// It writes only the children.
+    Unreported,
+    /// The same, and admission does not see them yet.
+    Unseen,
+}
+
+const PARTIAL: [Pass; 4] = [Pass::Skipped, Pass::Failed, Pass::Unreported, Pass::Unseen];
+
+/// An update, and the pass that follows.
+type Step = (Vec<Switch>, Pass);
 
 fn manifest(on: &BTreeSet<Switch>) -> MultigresCluster {
     let has = |switch: Switch| on.contains(&switch);
@@ -104,12 +120,16 @@ impl Impact for Computed {
 
 struct World {
     /// Puts in faulty decisions: plans compare two specs and name the old policy, waiting children get the new one,
-    /// and paused or leaving ones keep theirs.
+    /// paused or leaving ones keep theirs, and `Delete` is admitted at any time.
     is_faulty: bool,
     on: BTreeSet<Switch>,
     cluster: MultigresCluster,
     controlled: Children,
     released: Children,
+    /// The controlled and the released children in the cache of admission.
+    cached: [Children; 2],
+    /// True if the removal of `b` was announced with its volumes kept. No later approval undoes that.
+    is_promised: bool,
     /// Since the children last matched the spec.
     approved: BTreeSet<Harm>,
     happened: BTreeSet<Harm>,
@@ -117,12 +137,12 @@ struct World {
 
 impl Lookup for World {
     fn controlled_children(&self, _: &MultigresCluster) -> Known<Children> {
-        Known::Yes(self.controlled.clone())
+        Known::Yes(self.cached[0].clone())
     }
 
     fn children(&self, _: &str, _: &str) -> Known<Children> {
-        let mut all = self.controlled.clone();
-        all.shards.extend_from_slice(&self.released.shards);
+        let mut all = self.cached[0].clone();
+        all.shards.extend_from_slice(&self.cached[1].shards);
         Known::Yes(all)
     }
 
@@ -154,7 +174,8 @@ impl World {
         let report = document::decode(&json!(new), Some(&json!(old)), Strictness::Server, |new, old| {
             judge::cluster(new, old, &cx)
         });
-        let errors = report.unwrap().errors;
+        let mut errors = report.unwrap().errors;
+        errors.retain(|error| !self.is_faulty || error.rule != Some("U09"));
         if errors.iter().any(|error| error.rule != Some("U21")) {
             return;
         }
@@ -163,6 +184,7 @@ impl World {
                 && plan.0.lines.iter().any(|line| line.starts_with(start) && line.contains("(Retain)"))
             {
                 self.approved.remove(&harm);
+                self.is_promised |= harm == Harm::VolumeLoss;
             }
             if !errors.is_empty()
                 && plan.0.added.iter().any(|one| one.text.starts_with(start) && one.text.contains(part))
@@ -170,6 +192,7 @@ impl World {
                 self.approved.insert(harm);
             }
         }
+        self.is_promised &= on.contains(&Removed);
         if new.spec != self.cluster.spec {
             new.metadata.generation = new.metadata.generation.map(|generation| generation + 1);
         }
@@ -181,8 +204,28 @@ impl World {
         all.find(|shard| shard.spec.database == "b").map(|shard| shard.spec.clone())
     }
 
+    fn pass(&mut self, pass: Pass) -> Result<(), String> {
+        let before = [self.controlled.clone(), self.released.clone()];
+        match pass {
+            Pass::Skipped => {}
+            Pass::Whole(now) => self.reconcile(now, true)?,
+            Pass::Failed => self.reconcile(CLOSED, false)?,
+            Pass::Unreported | Pass::Unseen => {
+                let earlier = (self.cluster.status.clone(), self.approved.clone());
+                self.reconcile(CLOSED, true)?;
+                (self.cluster.status, self.approved) = earlier;
+            }
+        }
+        self.cached = if matches!(pass, Pass::Unseen) {
+            before
+        } else {
+            [self.controlled.clone(), self.released.clone()]
+        };
+        Ok(())
+    }
+
     /// Carries out the decisions of the controller, and judges their effects.
-    fn reconcile(&mut self, now: &str) -> Result<(), String> {
+    fn reconcile(&mut self, now: &str, writes_children: bool) -> Result<(), String> {
         let policy = resolve::retention(&self.cluster.spec);
         let mut wanted = resolve::children(&self.cluster);
         let running = |wanted: &Children| {
@@ -202,13 +245,20 @@ impl World {
             MultigresClusterStatus { observed_generation, changes, ..MultigresClusterStatus::default() };
         let waits = status.has_waiting_changes();
         self.cluster.status = Some(status);
+        if !writes_children {
+            return Ok(());
+        }
         if self.is_faulty {
             for shard in &mut wanted.shards {
                 shard.spec.persistent_volume_claim_retention_policy = policy;
             }
         } else if self.on.contains(&Paused) || !self.on.contains(&Unmanaged) {
-            for shard in &mut self.controlled.shards {
-                let own = &mut shard.spec.persistent_volume_claim_retention_policy;
+            let Children { shards, topo_server, .. } = &mut self.controlled;
+            let shards =
+                shards.iter_mut().map(|shard| &mut shard.spec.persistent_volume_claim_retention_policy);
+            let etcd =
+                topo_server.as_mut().map(|etcd| &mut etcd.spec.persistent_volume_claim_retention_policy);
+            for own in shards.chain(etcd) {
                 own.when_deleted = Some(own.deleted().on_leaving(policy.deleted()));
             }
         }
@@ -234,7 +284,7 @@ impl World {
             return Err("a withdrawn cutover goes on".to_owned());
         }
         for harm in harms(before.as_ref(), self.shard().as_ref()) {
-            if !self.approved.contains(&harm) {
+            if !self.approved.contains(&harm) || (harm == Harm::VolumeLoss && self.is_promised) {
                 return Err(format!("{harm:?} without approval"));
             }
             if harm == Harm::VolumeLoss && !self.on.contains(&Delete) {
@@ -284,19 +334,19 @@ fn run(start: &[Switch], steps: &[Step], is_faulty: bool) -> Result<BTreeSet<Har
         controlled: resolve::children(&cluster),
         cluster,
         released: Children::default(),
+        cached: [Children::default(), Children::default()],
+        is_promised: false,
         approved: BTreeSet::new(),
         happened: BTreeSet::new(),
     };
-    world.reconcile(OPEN)?;
-    for (switches, now) in steps {
+    world.pass(Pass::Whole(OPEN))?;
+    for (switches, pass) in steps {
         world.update(switches);
-        if let Some(now) = now {
-            world.reconcile(now)?;
-        }
+        world.pass(*pass)?;
     }
     let holds: Vec<Switch> = [Paused, Unmanaged].into_iter().filter(|hold| world.on.contains(hold)).collect();
     world.update(&holds);
-    world.reconcile(OPEN)?;
+    world.pass(Pass::Whole(OPEN))?;
     Ok(world.happened)
 }
 
@@ -324,7 +374,10 @@ fn series(seed: u64) -> (Vec<Switch>, Vec<Step>) {
         let chosen: Vec<Switch> = switches.choose_multiple(&mut rng, number).copied().collect();
         steps.push((chosen, *times.choose(&mut rng).unwrap()));
     }
-    (start, steps)
+    let steps = steps
+        .into_iter()
+        .map(|(chosen, now)| (chosen, now.map_or_else(|| *PARTIAL.choose(&mut rng).unwrap(), Pass::Whole)));
+    (start, steps.collect())
 }
 
 /// `SERIES` sets the number of seeds.
@@ -348,10 +401,22 @@ fn faulty_decisions_are_found() {
         (Windows, vec![vec![Removed], vec![Delete]]),
         (Delete, vec![vec![Paused], vec![Delete], vec![Removed]]),
     ] {
-        let steps: Vec<Step> = updates.into_iter().map(|update| (update, Some(CLOSED))).collect();
+        let steps: Vec<Step> = updates.into_iter().map(|update| (update, Pass::Whole(CLOSED))).collect();
         assert_eq!(run(&[start], &steps, true).unwrap_err(), "VolumeLoss without approval", "{steps:?}");
         assert_eq!(run(&[start], &steps, false).unwrap(), BTreeSet::from([Harm::Removal]), "{steps:?}");
     }
     let mut faults = (0..500).map(series).filter_map(|(start, steps)| run(&start, &steps, true).err());
     assert!(faults.any(|fault| fault.starts_with("VolumeLoss")), "no random series finds it");
+}
+
+#[test]
+fn delete_never_overtakes_retain() {
+    let passes = || PARTIAL.into_iter().chain([Pass::Whole(CLOSED)]);
+    for (first, second) in passes().flat_map(|first| passes().map(move |second| (first, second))) {
+        for removal in [vec![Delete, Removed], vec![Delete, Removed, Windows], vec![Delete, Removed, Paused]]
+        {
+            let steps = [(vec![Delete], first), (removal, second), (vec![Delete], Pass::Skipped)];
+            assert_eq!(run(&[], &steps, false), Ok(BTreeSet::from([Harm::Removal])), "{steps:?}");
+        }
+    }
 }

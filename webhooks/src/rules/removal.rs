@@ -1,19 +1,28 @@
-//! Rules for parts of a cluster that cannot be removed.
+//! Rules for parts of a cluster that cannot be removed, and for the volumes of those that are.
 
 use std::collections::BTreeSet;
+
+use multigres_crds::kind::ChildKind;
+use multigres_crds::resolve::{each_child, retention};
+use multigres_crds::v1alpha1::{MultigresCluster, Retention, RetentionPolicy, condition};
 
 use crate::document::path::Path;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{DATABASES, Database, View};
+use crate::knowledge::impact::is_observed;
+use crate::knowledge::lookup::{Known, Lookup};
 use crate::report::{Reason, quote};
 
+const SPEC: Path<'static> = Path::new("spec");
+
 rule!(
-    /// While `deletionProtection` is true, no database, table group or pool can be removed.
+    /// While `deletionProtection` is true, no database, table group or pool can be removed. In any cluster, `whenDeleted` becomes `Delete` only after earlier updates have reached the children.
     U09 = cluster: protected_parts
 );
 
 fn protected_parts(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    kept_volumes(cx, report);
     let is_protected = |view: &&View<'_>| view.spec().deletion_protection == Some(true);
     let Some(old) = cx.old.as_ref().filter(is_protected) else { return };
     let mut check = |path: &Path<'_>, kind: &str, old: &BTreeSet<String>, new: &BTreeSet<String>| {
@@ -54,6 +63,58 @@ fn protected_parts(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             }
         }
     }
+}
+
+/// Refuses a `Delete` that could overtake a `Retain`. The operator sees only the newest spec, so it would delete the
+/// volumes of a part whose removal was announced with them kept.
+fn kept_volumes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    // The first spec has removed nothing, and a manifest from a file has no generation.
+    let Some(old) = cx.old.as_ref().filter(|old| old.cluster.metadata.generation > Some(1)) else { return };
+    if retention(old.spec()).deleted() == Retention::Retain
+        && retention(cx.new.spec()).deleted() == Retention::Delete
+        && !has_settled(old.cluster, cx.new.identity(), cx.lookup)
+    {
+        let policy = SPEC.field("persistentVolumeClaimRetentionPolicy");
+        let path = policy.field("whenDeleted");
+        let message = "cannot become Delete until the operator has passed earlier updates on, which may keep volumes; try again shortly, or check the cluster's conditions";
+        report.error(&path, Reason::Forbidden, "Delete", message);
+    }
+}
+
+/// True if the `Retain` of a cluster is in effect for all children that it controls or is about to adopt.
+fn has_settled(cluster: &MultigresCluster, (namespace, name): (&str, &str), lookup: &dyn Lookup) -> bool {
+    if !is_observed(cluster) {
+        return false;
+    }
+    // The status also follows a pass whose writes have failed.
+    let (Known::Yes(own), Known::Yes(all)) =
+        (lookup.controlled_children(cluster), lookup.children(namespace, name))
+    else {
+        let found = |type_: &str| condition(&cluster.status.as_ref()?.conditions, type_);
+        return ["Reconciling", "Stalled"].into_iter().filter_map(found).all(|one| one.status != "True");
+    };
+    let retains = |policy: RetentionPolicy| policy.deleted() == Retention::Retain;
+    let mut unsettled = BTreeSet::new();
+    for shard in &all.shards {
+        // Its controller can skip a spec too, and with it the policy for a pool that leaves.
+        let is_behind = shard
+            .status
+            .as_ref()
+            .is_some_and(|status| status.observed_generation < shard.metadata.generation);
+        if is_behind || !retains(shard.spec.persistent_volume_claim_retention_policy) {
+            unsettled.extend(shard.metadata.name.clone());
+        }
+    }
+    let mut waits = own
+        .shards
+        .iter()
+        .filter_map(|shard| shard.metadata.name.as_ref())
+        .any(|shard| unsettled.contains(shard));
+    each_child(cluster, &mut |kind, child| {
+        waits |= kind == ChildKind::MultiShard && unsettled.contains(child)
+    });
+    let mut etcds = own.topo_server.iter().chain(&own.cell_topo_servers);
+    !waits && etcds.all(|etcd| retains(etcd.spec.persistent_volume_claim_retention_policy))
 }
 
 #[cfg(test)]
@@ -97,6 +158,30 @@ mod tests {
                 // The current pools are unknown.
                 (protected(), vec![edit(SHORT, "/spec/pools", json!(1))], &[]),
                 (protected(), vec![edit(SHORT, "/spec/pools/0/replica", json!({"replicas": 0}))], &[]),
+            ],
+        );
+    }
+
+    #[test]
+    fn delete_waits_for_earlier_updates() {
+        let at = |generation: i64, observed: i64, stalled: &str| {
+            let condition = json!({
+                "type": "Stalled", "status": stalled, "reason": "Any", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z",
+            });
+            let status = json!({"observedGeneration": observed, "conditions": [condition]});
+            vec![edit("/metadata", "/generation", json!(generation)), edit("", "/status", status)]
+        };
+        let delete =
+            || vec![edit("/spec", "/persistentVolumeClaimRetentionPolicy", json!({"whenDeleted": "Delete"}))];
+        let refused: &[&str] = &["Forbidden spec.persistentVolumeClaimRetentionPolicy.whenDeleted"];
+        update(
+            "U09",
+            &[
+                (vec![], delete(), &[]),
+                (at(1, 0, "False"), delete(), &[]),
+                (at(2, 2, "False"), delete(), &[]),
+                (at(2, 1, "False"), delete(), refused),
+                (at(2, 2, "True"), delete(), refused),
             ],
         );
     }
