@@ -163,12 +163,14 @@ impl Removal<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
     use std::sync::Arc;
 
     use multigres_crds::names;
     use serde_json::{Value, from_value, json};
 
     use crate::engine::testing::{Recorded, found, update};
+    use crate::knowledge::lookup::{Known, Lookup};
     use crate::testing::{Edit, FULL, SHORT, edit, edited, small};
 
     fn removed() -> Edit {
@@ -234,6 +236,31 @@ mod tests {
                 (vec![delete(), restore(), status(&json!({"initialized": "True"}))], vec![removed()], &[]),
             ],
         );
+    }
+
+    /// Knows that the source still runs.
+    struct Running;
+
+    impl Lookup for Running {
+        fn databases(&self, _: &str, _: &str) -> Known<BTreeSet<String>> {
+            Known::Yes(["full".to_owned()].into())
+        }
+    }
+
+    #[test]
+    fn no_copy_begins_from_a_source_whose_removal_waits() {
+        let changes = json!({"waiting": ["a removal"], "nextWindow": "2027-01-03T02:00:00Z"});
+        for hold in [edit("/spec", "/paused", json!(true)), edit("", "/status", json!({"changes": changes}))]
+        {
+            let old = edited(small(), &[removed(), hold]);
+            for field in ["importFrom", "restoreFrom"] {
+                let mut new = old.clone();
+                new["spec"]["databases"]["templates"][0]["spec"][field] = json!({"database": "full"});
+                let refused = format!("Forbidden spec.databases.templates[0].spec.{field}");
+                assert_eq!(found("I06", &new, Some(&old), &Running), [refused]);
+                assert!(found("I06", &new, Some(&old), &Recorded::default()).is_empty());
+            }
+        }
     }
 
     #[test]

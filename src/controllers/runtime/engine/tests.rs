@@ -20,6 +20,7 @@ mod pod_monitors;
 mod repairs;
 mod server;
 mod topology;
+mod waiting;
 
 /// Number of clusters, unless `CLUSTERS` sets another one. `make soak ONLY=memory` uses 2,000.
 const CLUSTERS: usize = 300;

@@ -186,6 +186,10 @@ impl Server {
                     json_of(StatusCode::OK, &list_of(self.state().version, &[]))
                 }
                 Method::GET if query.contains("watch=true") => self.state().watch(&target.resource),
+                // Other selectors are ignored, but no Job has pods here.
+                Method::GET if query.contains("job-name") => {
+                    json_of(StatusCode::OK, &list_of(self.state().version, &[]))
+                }
                 Method::GET => json_of(StatusCode::OK, &self.state().list(&target)),
                 _ => {
                     let name = body["metadata"]["name"].as_str().unwrap().to_owned();
