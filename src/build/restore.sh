@@ -88,7 +88,7 @@ unread() {
     elif grep 'LOG: .*\(invalid\|incorrect\|unexpected\|out-of-sequence\) ' "$STATE/replay" >"$STATE/errors" &&
         grep -v 'got 0$\|magic number 0000 ' "$STATE/errors" | sed 's/.*LOG: */WAL is damaged: /' | grep .; then
         :
-    elif [ -n "$runs" ] && [ "$*" = --type=default ]; then
+    elif [ -n "$runs" ] && [ "$1" = --type=default ]; then
         # The last line of the new timeline's history has the previous timeline and the position of the switch.
         for history in "$PGDATA"/pg_wal/*.history; do :; done
         tail -n 1 "$history" | (
@@ -107,8 +107,10 @@ replay() {
     if [ "$(cat "$STATE/fetched" 2>/dev/null)" != "$*" ]; then
         rm -f "$STATE/fetched" "$SERVER_LOG"
         fetch "$@"
-        # The source continues to archive. The replay must reach at least the segment that is the newest now.
-        pgbackrest --log-level-console=off info | sed -n 's|^ *wal archive min/max .*/||p' | tail -n 1 >"$STATE/newest"
+        # The source continues to archive. The replay must reach at least the segment that is the newest now, and the end of
+        # each backup, whose WAL may have been deleted with it.
+        pgbackrest --log-level-console=off info | sed -n 's|^ *wal archive min/max .*/||p; s|^ *wal start/stop: .*/ ||p' |
+            sort | tail -n 1 >"$STATE/newest"
         line "$*" >"$STATE/fetched"
     fi
     is_recovered || runs=
@@ -121,14 +123,37 @@ replay() {
 # PostgreSQL's message if the WAL ends before the target.
 UNREACHED='recovery ended before configured recovery target was reached'
 
+# Sets $lost to the backups that lack their manifest or build on such a one, and $sets to the others, the newest first.
+find_sets() {
+    lost='' sets=''
+    info=$(pgbackrest --output=json --log-level-console=off info) || fail 'the backups cannot be listed'
+    for pair in $(line "$info" | grep -o '"label":"[^"]*",\("lsn":{[^}]*},\)\?"prior":[^,]*' |
+        sed 's/"//g; s/^label:\([^,]*\),.*:/\1:/'); do
+        set=${pair%:*}
+        found=$(pgbackrest --log-level-console=off --log-level-stderr=error repo-ls "backup/multigres/$set/backup.manifest") ||
+            fail "the manifest of backup $set cannot be checked"
+        case "$lost " in *" ${pair#*:} "*) found='' ;; esac
+        if [ -n "$found" ]; then sets="$set $sets"; else lost="$lost $set"; fi
+    done
+    [ -z "$lost" ] || say "these backups are missing:$lost"
+    [ -z "$lost" ] || [ -n "$sets" ] || fail 'all backups are missing in the repository'
+}
+
 recover() {
     case " $* " in
     *" --type=name "*)
         # A restore point may be older than the newest backup, and repositories do not list restore points.
-        for set in $(pgbackrest --log-level-console=off info | sed -n 's/^ *[a-z]* backup: *//p' | tac); do
+        find_sets
+        ended='no backup can be read'
+        for set in $sets; do
             replay --set="$set" "$@"
             [ "$ended" = "$UNREACHED" ] || break
         done
+        ;;
+    ' --type=default ')
+        # An older backup leads to the same data, because the replay must reach the newest segment.
+        find_sets
+        replay "$@" ${lost:+"--set=${sets%% *}"}
         ;;
     *) replay "$@" ;;
     esac

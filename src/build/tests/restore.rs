@@ -13,13 +13,14 @@ const SCRIPT: &str = concat!(
 );
 
 /// Replaces pgBackRest. Prints prepared files as descriptions of the repository, and logs every command that
-/// changes it.
+/// changes it or restores.
 const PGBACKREST: &str = r#"case $* in
 *json*) cat json ;;
 info | '--log-level-console=off info') cat info ;;
 verify) cat verify ;;
+*/backup.manifest) . ./manifests ;;
 *repo-ls*) [ ! -f files ] || cat files ;;
-*' restore') [ ! -f restore ] || { cat restore; exit 75; } ;;
+*' restore') echo "$*" >>asked; [ ! -f restore ] || { cat restore; exit 75; } ;;
 *' backup') echo "$*" >>asked; touch made ;;
 *) echo "$*" >>asked ;;
 esac"#;
@@ -177,6 +178,36 @@ fn a_restore_fails_if_it_ends_before_the_newest_segment_of_any_timeline() {
         let ended = run(&["drill", "--type=default"], &files);
         assert_eq!(ended.code, Some(i32::from(!is_complete)), "{newest}: {}", ended.last_words);
         assert_eq!(ended.last_words.contains("WAL is missing from 1/50000A0 on"), !is_complete, "{newest}");
+    }
+}
+
+#[test]
+fn a_restore_passes_over_a_backup_only_if_it_is_known_to_be_missing() {
+    let json = r#"[{"label":"1F","lsn":{},"prior":null,"type":"full"},{"label":"2F","lsn":{},"prior":null,"type":"full"},
+        {"label":"2F_3I","lsn":{},"prior":"2F","type":"incr"}]"#;
+    let without_second = "case $* in */2F/*) ;; *) echo . ;; esac";
+    for (target, manifests, stop, asked, words) in [
+        ("--type=default", "echo .", 4, "--type=default restore", "backup "),
+        ("--type=default", without_second, 4, "--set=1F ", "backup "),
+        ("--type=name", without_second, 4, "--set=1F ", "backup "),
+        ("--type=default", without_second, 5, "--set=1F ", "restore the backup: WAL is missing"),
+        ("--type=default", "true", 4, "", "restore the backup: all backups are missing"),
+        ("--type=default", "exit 39", 4, "", "restore the backup: the manifest of backup 1F"),
+    ] {
+        let wal = "00000001000000000000000";
+        let info = format!("wal archive min/max (17): {wal}1/{wal}4\nwal start/stop: {wal}3 / {wal}{stop}\n");
+        let files = [
+            ("json", json),
+            ("manifests", manifests),
+            ("info", info.as_str()),
+            ("data/pg_data/pg_wal/00000002.history", "1\t0/4000000\twhy\n"),
+            ("data/pg_data/PG_VERSION", "17"),
+            ("data/restore/check.done", ""),
+        ];
+        let ended = run(&["drill", target], &files);
+        assert!(ended.last_words.starts_with(words), "{manifests}: {}", ended.last_words);
+        assert!(ended.asked.contains(asked), "{manifests}: {}", ended.asked);
+        assert_eq!(ended.asked.is_empty(), asked.is_empty(), "{manifests}");
     }
 }
 
