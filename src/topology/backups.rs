@@ -5,6 +5,8 @@
 
 mod listing;
 mod task;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 

@@ -37,6 +37,10 @@ pub struct StoredBackup {
     pub job: String,
     /// True if it can be restored.
     pub complete: bool,
+    /// True if pgBackRest still lists it, although its manifest is gone, or that of a backup that it builds on.
+    pub is_lost: bool,
+    /// Label of the backup that it builds on.
+    pub prior: Option<String>,
     /// Uncompressed size of the data.
     pub size: u64,
     /// Its size in the repository, without the backups that it builds on.
@@ -60,6 +64,17 @@ pub fn kind(id: &str) -> Option<BackupType> {
         'D' => Some(BackupType::Differential),
         'I' => Some(BackupType::Incremental),
         _ => None,
+    }
+}
+
+/// Marks the backups whose manifests are `missing` as lost, and all that build on them. The oldest must come first.
+pub fn mark_lost(backups: &mut [StoredBackup], mut missing: BTreeSet<String>) {
+    for backup in backups {
+        if missing.contains(&backup.id) || backup.prior.as_ref().is_some_and(|prior| missing.contains(prior))
+        {
+            (backup.is_lost, backup.complete) = (true, false);
+            missing.insert(backup.id.clone());
+        }
     }
 }
 
@@ -186,6 +201,23 @@ mod tests {
         assert_eq!(abandoned(&[first(), second()], none, failed, since), None, "it is the only sound one");
         let later = "2026-12-01T00:00:00Z".parse().unwrap();
         assert_eq!(abandoned(&[first(), second()], none, none, later), None, "it is older than the shard");
+    }
+
+    #[test]
+    fn a_backup_is_lost_with_any_that_it_builds_on() {
+        for (missing, expected) in [("a", "abcd"), ("b", "bc"), ("d", "d"), ("e", "e"), ("z", "")] {
+            let priors = [("a", None), ("b", Some("a")), ("c", Some("b")), ("d", Some("a")), ("e", None)];
+            let mut backups = priors.map(|(id, prior)| StoredBackup {
+                id: id.to_owned(),
+                prior: prior.map(str::to_owned),
+                complete: true,
+                ..StoredBackup::default()
+            });
+            mark_lost(&mut backups, [missing.to_owned()].into());
+            for StoredBackup { id, is_lost, complete, .. } in backups {
+                assert_eq!([is_lost, !complete], [expected.contains(&id); 2], "{id} without {missing}");
+            }
+        }
     }
 
     #[test]

@@ -11,11 +11,11 @@ use std::ops::Range;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
-use multigres_crds::v1alpha1::RecoverableRange;
+use multigres_crds::v1alpha1::{BackupType, RecoverableRange};
 
-use super::StoredBackup;
 use super::space::Space;
 use super::wal::{Position, WalFile, WalFiles};
+use super::{StoredBackup, kind};
 
 /// Number of segments in which the last commit before a gap is searched.
 const SEARCHED: usize = 8;
@@ -63,7 +63,7 @@ pub enum Chain {
     Mendable,
     /// This file is lost.
     Broken(WalFile),
-    /// There is no backup, or the newest one is from a timeline that was abandoned.
+    /// There is no backup, or the newest one is lost or from a timeline that was abandoned.
     NoBackup,
     /// A restore would follow this timeline, which is not that of the primary.
     Misled(u32),
@@ -73,7 +73,7 @@ pub enum Chain {
 struct Stretch {
     from: Timestamp,
     segments: Range<u64>,
-    /// The time from which pgBackRest takes a backup of an abandoned timeline.
+    /// The time from which pgBackRest takes a backup that is lost or of an abandoned timeline.
     spoiled: Option<Timestamp>,
 }
 
@@ -97,6 +97,23 @@ impl Survey {
             Chain::Whole
         } else {
             Chain::Mendable
+        }
+    }
+
+    /// The oldest backup that is lost. pgBackRest chooses such backups for restores until it has taken another one.
+    pub fn lost(&self) -> Option<&StoredBackup> {
+        self.backups.iter().find(|backup| backup.is_lost)
+    }
+
+    /// The type of the backup that closes a gap. An incremental one is quick, and displaces no full one. But it would
+    /// expire early with a differential one, and pgBackRest refuses its label if that of a lost backup is later.
+    pub fn closing_type(&self) -> BackupType {
+        let base =
+            self.backups.iter().rfind(|one| one.is_lost || kind(&one.id) != Some(BackupType::Incremental));
+        if base.is_some_and(|base| base.is_full() && !base.is_lost) {
+            BackupType::Incremental
+        } else {
+            BackupType::Full
         }
     }
 
@@ -168,12 +185,10 @@ impl Survey {
         WalFile { timeline, segment: Some(segment) }
     }
 
-    /// True if the data of a backup is an earlier state of the primary's.
+    /// True if the data of a backup exists, and is an earlier state of the primary's.
     fn descends_from(&self, backup: &StoredBackup) -> bool {
-        backup.timeline == self.current.timeline
-            || self
-                .ancestors
-                .iter()
-                .any(|(timeline, end)| *timeline == backup.timeline && backup.stop <= *end)
+        let includes =
+            |(timeline, end): &(u32, Position)| *timeline == backup.timeline && backup.stop <= *end;
+        !backup.is_lost && (backup.timeline == self.current.timeline || self.ancestors.iter().any(includes))
     }
 }

@@ -152,6 +152,9 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
 
 /// The backups that should be removed, if there are any and no Job reads them.
 fn surplus(shard: &MultiShard, cx: &Context, backups: &[StoredBackup]) -> Option<Expiry> {
+    // pgBackRest forgets lost backups before it counts.
+    let backups: &[StoredBackup] =
+        &backups.iter().filter(|backup| !backup.is_lost).cloned().collect::<Vec<_>>();
     let since = shard.creation_timestamp()?.0;
     let key = key(shard);
     let jobs = || schedules::records(shard, cx).iter().map(|record| key.job(record)).collect();

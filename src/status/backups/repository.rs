@@ -12,6 +12,13 @@ pub fn problem(survey: &Survey, chain: Chain, is_moving: bool) -> Option<(Reason
             format!("The newest commits cannot be restored, because {why}. The operator takes a backup.");
         (Reason::ArchiveGap, message)
     };
+    let lost = survey.lost().map(|backup| {
+        let message = format!(
+            "Backup {} is missing in the repository. The operator takes another one. Find out what has deleted it.",
+            backup.id
+        );
+        (Reason::ArchiveGap, message)
+    });
     Some(match (&survey.fault, chain) {
         (Some(Fault::Unusable(why)), _) => (
             Reason::RepositoryUnusable,
@@ -29,13 +36,15 @@ pub fn problem(survey: &Survey, chain: Chain, is_moving: bool) -> Option<(Reason
              or start a new one: kubectl multigres backup CLUSTER/DATABASE --new-repository"
                 .to_owned(),
         ),
-        (None, Chain::Whole) => return None,
+        (None, Chain::Whole) => return lost,
         (None, Chain::Mendable) => (
             Reason::CheckingRepository,
             "The archive lacks WAL that the primary has. It archives it, unless the cluster is paused.".to_owned(),
         ),
         (None, Chain::Broken(file)) => gap(&format!("the archive lacks {file}")),
-        (None, Chain::NoBackup) => gap("the repository has no recent backup of this timeline"),
+        (None, Chain::NoBackup) => {
+            lost.unwrap_or_else(|| gap("the repository has no recent backup of this timeline"))
+        }
         (None, Chain::Misled(timeline)) => (
             Reason::RepositoryUnusable,
             format!(

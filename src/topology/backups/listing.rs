@@ -1,11 +1,13 @@
 //! Reads the output of `survey.sh` and of `pgbackrest info`.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::MultiShardSpec;
-use multigres_planner::backup::StoredBackup;
 use multigres_planner::backup::space::Space;
 use multigres_planner::backup::survey::{Fault, Survey};
 use multigres_planner::backup::wal::{Position, WalFile, WalFiles};
+use multigres_planner::backup::{StoredBackup, mark_lost};
 use serde_json::Value;
 
 use super::task::cause;
@@ -17,8 +19,9 @@ pub struct Listing<'a>(pub &'a str);
 impl<'a> Listing<'a> {
     /// The survey, by a script that may have failed.
     pub fn survey(self, current: WalFile, has_failed: bool) -> Survey {
-        let backups =
-            self.backups().and_then(|backups| if has_failed { Err(self.unusable()) } else { Ok(backups) });
+        let backups = self
+            .backups()
+            .and_then(|backups| if has_failed { Err(self.unusable()) } else { self.checked(backups) });
         let files = |key| WalFiles(self.pairs(key, WalFile::parse, WalFile::parse).collect());
         let bytes = |text: &str| text.parse().ok();
         Survey {
@@ -68,6 +71,21 @@ impl<'a> Listing<'a> {
         Ok(all("backup").filter(|one| one["annotation"]["unreadable"].is_null()).filter_map(backup).collect())
     }
 
+    /// Marks the lost backups. Fails unless each manifest is known to exist or to be missing.
+    fn checked(self, mut backups: Vec<StoredBackup>) -> Result<Vec<StoredBackup>, Fault> {
+        let labels = |answer: &str| -> BTreeSet<String> {
+            self.values("manifest").filter_map(|line| line.strip_suffix(answer)).map(str::to_owned).collect()
+        };
+        let (found, missing) = (labels(" ."), labels(" missing"));
+        if let Some(unknown) =
+            backups.iter().find(|one| !found.contains(&one.id) && !missing.contains(&one.id))
+        {
+            return Err(Fault::Unusable(format!("the manifest of backup {} cannot be checked", unknown.id)));
+        }
+        mark_lost(&mut backups, missing);
+        Ok(backups)
+    }
+
     fn unusable(self) -> Fault {
         Fault::Unusable(cause(self.0))
     }
@@ -94,6 +112,8 @@ fn backup(backup: &Value) -> Option<StoredBackup> {
         id: text("/label")?.to_owned(),
         job: text("/annotation/job_id").unwrap_or_default().to_owned(),
         complete: backup["error"] != true,
+        is_lost: false,
+        prior: text("/prior").map(str::to_owned),
         size: backup["info"]["size"].as_u64()?,
         stored_size: backup["info"]["repository"]["delta"].as_u64()?,
         timeline: WalFile::parse(text("/archive/stop")?)?.timeline,
@@ -127,7 +147,7 @@ mod tests {
             }],
         }]);
         let output = format!(
-            "system 7\nancestor 1\t0/40000A0\tno target\ninfo {info}\n\
+            "system 7\nancestor 1\t0/40000A0\tno target\ninfo {info}\nmanifest 1F .\n\
              archived 000000010000000000000001 000000010000000000000003\narchived 00000002.history 00000002.history\n\
              space   50 6\nERROR: [053]: no list"
         );

@@ -29,7 +29,14 @@ pg_controldata | sed -n 's/^Database system identifier: */system /p'
 [[ $1 == 00000001.history ]] || sed -n 's/^[0-9]/ancestor &/p' "$PGDATA/pg_wal/$1"
 with_status ready | runs queued
 with_status 'done' | runs kept
-backups
+info=$(backups)
+echo "$info"
+# That list comes from backup.info alone. A recursive listing would grow with the files of all backups, so each manifest
+# gets one request. pgBackRest prints "." for a file, and nothing if there is none. The code 255 ends xargs at once.
+# shellcheck disable=SC2016
+tr , '\n' <<<"$info" | sed -n 's/^"label":"\([0-9FDI_-]*\)"$/\1/p' | xargs -r -n 1 -P 4 sh -c '
+    found=$(pgbackrest repo-ls "backup/multigres/$1/backup.manifest") || exit 255
+    echo "manifest $1 ${found:-missing}"' sh
 pgbackrest --recurse repo-ls archive/multigres | runs archived
 if grep -qx repo1-type=posix "$PGBACKREST_CONFIG"; then
     echo "space $(df -B1 --output=avail /backups | tail -n 1) $(du -sB1 /backups/archive 2>/dev/null | cut -f 1)"

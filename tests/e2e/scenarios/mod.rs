@@ -242,6 +242,7 @@ pub const SCENARIOS: &[Scenario] = &[
         repository::an_interrupted_first_backup_is_repeated,
         "The first backup of a shard is interrupted"
     ),
+    scenario!(repository::a_deleted_backup_is_replaced, "The backups are deleted, but still listed"),
     scenario!(repository::a_lost_repository_is_started_again, "The repository is emptied"),
     scenario!(
         repository::a_cluster_is_created_again_without_its_repository,

@@ -43,6 +43,20 @@ pub async fn an_interrupted_first_backup_is_repeated(bench: &mut Bench) -> anyho
     bench.discard_cluster().await
 }
 
+/// All backups are deleted, while `backup.info` still lists them. The next regular survey notices it.
+pub async fn a_deleted_backup_is_replaced(bench: &mut Bench) -> anyhow::Result<()> {
+    let cluster = alone(bench, on_a_volume("deleted")).await?;
+    let before = backed_up(&cluster).await?.backups().full;
+    cluster.shell_beside_postgres(&primary(&cluster).await?, "rm -r /backups/backup/multigres/*F").await?;
+    let lost = cluster.within(2 * PATIENCE, "ArchiveGap", |seen| seen.shard_reports("ArchiveGap")).await?;
+    ensure!(lost.backups().recoverable.is_empty(), "deleted backups are offered: {:?}", lost.backups());
+    let after = backed_up(&cluster).await?.backups().full;
+    ensure!(after.len() == 1 && !before.contains(&after[0]), "not one new backup: {before:?}, {after:?}");
+    all_rows_are_restored(&bench.node, &cluster).await?;
+    drop(cluster);
+    bench.discard_cluster().await
+}
+
 /// An emptied repository is reported, and a new instance does not start it with an empty database. The plugin starts
 /// it again from the running database.
 pub async fn a_lost_repository_is_started_again(bench: &mut Bench) -> anyhow::Result<()> {

@@ -18,7 +18,7 @@ fn set(files: impl IntoIterator<Item = WalFile>) -> WalFiles {
 }
 
 /// A primary and its archive after some steps: `w` writes a segment, `b` takes a backup in one, `f` fails over, and `x`
-/// takes a backup that a failover abandons. `W` and `F` do not archive their file.
+/// takes a backup that a failover abandons. `W` and `F` do not archive their file. `l` takes a backup that is lost later.
 struct Shard {
     survey: Survey,
     /// The files that lead to the present, in the order in which they were written.
@@ -30,10 +30,18 @@ fn after(steps: &str) -> Shard {
     let (mut survey, mut written, mut abandoned) = (Survey::default(), Vec::new(), BTreeSet::new());
     let (mut timeline, mut at, mut archived) = (1, 254, Vec::new());
     for step in steps.chars() {
-        if "bx".contains(step) {
+        if "bxl".contains(step) {
             let (start, stop) = (Position((at << 24) + 20), Position((at << 24) + 30));
-            let ended = time(at, if step == 'b' { 50 } else { 40 });
-            survey.backups.push(StoredBackup { timeline, start, stop, ended, ..StoredBackup::default() });
+            let ended = time(at, if step == 'x' { 40 } else { 50 });
+            let is_lost = step == 'l';
+            survey.backups.push(StoredBackup {
+                timeline,
+                start,
+                stop,
+                ended,
+                is_lost,
+                ..StoredBackup::default()
+            });
         }
         if step == 'x' {
             archived.push(segment(timeline, at));
@@ -60,7 +68,8 @@ impl Shard {
     /// Replays as pgBackRest and PostgreSQL would.
     fn restores(&self, target: u64, second: u64) -> bool {
         let backup = self.survey.backups.iter().rfind(|backup| backup.ended <= time(target, second));
-        let Some(backup) = backup.filter(|backup| !self.abandoned.contains(&backup.ended)) else {
+        let Some(backup) = backup.filter(|backup| !backup.is_lost && !self.abandoned.contains(&backup.ended))
+        else {
             return false;
         };
         let index = |at: u64| self.written.iter().position(|file| file.segment == Some(at)).unwrap();
@@ -72,7 +81,7 @@ impl Shard {
 
 proptest! {
     #[test]
-    fn exactly_the_times_that_can_be_restored_are_offered(steps in "(w|w|w|b|b|f|W|F|x){0,24}", grows: bool) {
+    fn exactly_the_times_that_can_be_restored_are_offered(steps in "(w|w|w|b|b|f|W|F|x|l){0,24}", grows: bool) {
         let shard = after(&steps);
         let ranges = shard.survey.ranges(grows);
         for at in shard.written.iter().filter_map(|file| file.segment) {
@@ -90,6 +99,8 @@ fn a_gap_lasts_until_the_next_backup() {
     for (steps, expected) in [
         ("bwfwffw", Chain::Whole),
         ("ww", Chain::NoBackup),
+        ("bwlw", Chain::NoBackup),
+        ("lwbw", Chain::Whole),
         ("bwxw", Chain::NoBackup),
         ("bwWf", Chain::Broken(segment(1, 256))),
         ("bFf", Chain::Broken(WalFile::history(2))),
@@ -102,6 +113,22 @@ fn a_gap_lasts_until_the_next_backup() {
     }
     let misled = Survey { archived: after("bwf").survey.archived, ..after("bw").survey };
     assert_eq!((misled.chain(), misled.ranges(true)), (Chain::Misled(2), vec![]));
+}
+
+#[test]
+fn a_gap_needs_a_full_backup_unless_the_newest_one_can_be_built_on() {
+    // A lowercase letter is a lost backup.
+    for (letters, is_full) in
+        [("", true), ("fi", true), ("FDI", true), ("Ff", true), ("FI", false), ("Fi", true), ("fiF", false)]
+    {
+        let stored = |letter: char| StoredBackup {
+            id: letter.to_uppercase().to_string(),
+            is_lost: letter.is_lowercase(),
+            ..StoredBackup::default()
+        };
+        let survey = Survey { backups: letters.chars().map(stored).collect(), ..Survey::default() };
+        assert_eq!(survey.closing_type() == BackupType::Full, is_full, "{letters}");
+    }
 }
 
 #[test]

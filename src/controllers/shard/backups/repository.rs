@@ -8,7 +8,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{BackupType, MultiShard, RecoverableRange};
 use multigres_planner::Moment;
 use multigres_planner::backup::survey::{Chain, Fault, Survey};
-use multigres_planner::backup::{Expiry, StoredBackup, kind};
+use multigres_planner::backup::{Expiry, StoredBackup};
 use multigres_planner::shard::{BackupTask, ShardState};
 use tokio::time::timeout;
 
@@ -122,6 +122,7 @@ impl Repository {
             .filter(|found| found.occasion == self.occasion && now.since(found.at) < FRESH)?;
         Some(match &found.survey.fault {
             Some(Fault::Unusable(why)) => Err(format!("the backups of its shard cannot be listed: {why}")),
+            _ if found.survey.lost().is_some() => Err("a backup of its shard is missing".to_owned()),
             _ if !found.survey.backups.iter().any(|backup| backup.complete) => {
                 Err("no backup of its shard is complete".to_owned())
             }
@@ -208,12 +209,13 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
     });
 }
 
-/// Requests a backup after a gap, and the first one after a move. A lost repository waits for a person, who may bring it
-/// back.
+/// Requests a backup after a gap or a lost backup, and the first one after a move. A lost repository waits for a person,
+/// who may bring it back.
 pub async fn close_gap(shard: &MultiShard, cx: &Context, state: &ShardState, found: &Found) {
     let (uid, is_new) = (shard.uid_str(), found.survey.fault == Some(Fault::Missing));
+    let has_lost = found.survey.lost().is_some();
     let (requested, archive_fails, is_overdue) = cx.shards.backups.known(uid, |known| {
-        known.repository.requested.take_if(|_| found.chain == Chain::Whole);
+        known.repository.requested.take_if(|_| found.chain == Chain::Whole && !has_lost);
         (known.repository.requested, known.archive.fails(), known.archive.failing(state.now).is_some())
     });
     // A new pod checks that the location is empty, so one that comes later waits for the end of the move.
@@ -223,16 +225,9 @@ pub async fn close_gap(shard: &MultiShard, cx: &Context, state: &ShardState, fou
     let has_moved =
         is_moving(shard) && !found.survey.is_former && (is_overdue || (all_run && !state.has_work()));
     let can_succeed = if is_new { has_moved } else { !archive_fails };
-    if found.needs_backup() && can_succeed && state.now.is_due(requested, INTERVAL) {
-        // An incremental backup is quick, and displaces no full one. If it has failed, its base may be damaged. And
-        // it would expire early with a differential one.
-        let mut partial = found.survey.backups.iter().rev().take_while(|backup| !backup.is_full());
-        let expires_early = partial.any(|backup| kind(&backup.id) == Some(BackupType::Differential));
-        let type_ = if requested.is_some() || found.survey.backups.is_empty() || expires_early {
-            BackupType::Full
-        } else {
-            BackupType::Incremental
-        };
+    if (found.needs_backup() || has_lost) && can_succeed && state.now.is_due(requested, INTERVAL) {
+        // If an incremental backup has failed, its base may be damaged.
+        let type_ = if requested.is_some() { BackupType::Full } else { found.survey.closing_type() };
         if schedules::request_for_gap(shard, cx, type_, is_new).await {
             cx.shards.backups.known(uid, |known| known.repository.requested = Some(state.now));
         }
@@ -264,6 +259,24 @@ mod tests {
         assert_eq!([0, 1].map(|at| repository.restorable(minute(at))), [Some(Ok(())), None]);
         repository.occasion.primary.1 = Some(2);
         assert!(repository.is_in_doubt(None, minute(0)) && repository.restorable(minute(0)).is_none());
+    }
+
+    #[test]
+    fn a_lost_backup_or_an_unanswered_listing_permits_no_deletion() {
+        let good = || StoredBackup { complete: true, ..StoredBackup::default() };
+        let lost = || StoredBackup { is_lost: true, ..StoredBackup::default() };
+        for (backups, fault, is_urgent) in [
+            (vec![good(), lost()], None, true),
+            (vec![lost(), good()], None, false),
+            (vec![], Some(Fault::Unusable("no answer".to_owned())), false),
+        ] {
+            let mut repository = surveyed();
+            let survey = Survey { fault, backups, ..Survey::default() };
+            let found = Found::new(survey, repository.occasion.clone(), minute(0));
+            assert_eq!(found.needs_backup(), is_urgent, "{found:?}");
+            repository.end(found);
+            assert!(matches!(repository.restorable(minute(0)), Some(Err(_))), "{repository:?}");
+        }
     }
 
     #[test]

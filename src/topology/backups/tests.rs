@@ -1,0 +1,74 @@
+//! Tests the script of surveys with replacements of the programs that it calls.
+
+use std::fs;
+use std::process::Command;
+
+use multigres_planner::backup::survey::{Chain, Fault, Survey};
+use multigres_planner::backup::wal::WalFile;
+use serde_json::json;
+
+use super::listing::Listing;
+use crate::status::backups::repository::problem;
+
+/// Creates a primary and its programs. `$PROGRAM` runs `$FAULT` first.
+const SETUP: &str = r#"mkdir -p bin data/pgbackrest pg_wal/archive_status
+touch data/pgbackrest/pgbackrest.conf
+printf '#!/bin/sh\n' | tee bin/pgbackrest bin/pg_controldata >"bin/$PROGRAM"
+echo "$FAULT" >>"bin/$PROGRAM"
+echo 'echo Database system identifier: 7' >>bin/pg_controldata
+echo 'case $* in *info) cat info ;; *.manifest) echo . ;; *) echo 000000010000000000000002 ;; esac' >>bin/pgbackrest
+chmod +x bin/*
+PATH=$PWD/bin:$PATH PGDATA=.
+"#;
+
+fn survey(program: &str, fault: &str) -> Survey {
+    let backups = [("1F", None), ("2F", None), ("2F_3I", Some("2F"))].map(|(label, prior)| {
+        json!({
+            "error": false, "label": label, "prior": prior, "timestamp": {"stop": 9},
+            "archive": {"stop": "000000010000000000000002"}, "lsn": {"start": "0/2000028", "stop": "0/2000120"},
+            "info": {"size": 8, "repository": {"delta": 4}},
+        })
+    });
+    let info = json!([{"repo": [{"status": {"code": 0}}], "db": [{"system-id": 7}], "backup": backups}]);
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("info"), info.to_string()).unwrap();
+    let script = [SETUP, include_str!("prelude.sh"), include_str!("survey.sh")].concat();
+    let output = Command::new("bash")
+        .args(["-c", &script.replace("/data", "data"), "survey", "00000001.history"])
+        .envs([("PROGRAM", program), ("FAULT", fault)])
+        .current_dir(&directory)
+        .output()
+        .unwrap();
+    let current = WalFile { timeline: 1, segment: Some(3) };
+    Listing(str::from_utf8(&output.stdout).unwrap()).survey(current, !output.status.success())
+}
+
+#[test]
+fn a_backup_without_its_manifest_is_lost_and_reported() {
+    for (deleted, lost, chain) in
+        [("none", 0, Chain::Whole), ("1F", 1, Chain::Whole), ("2F", 2, Chain::NoBackup)]
+    {
+        let survey = survey("pgbackrest", &format!("case $* in */{deleted}/*) exit ;; esac"));
+        let count = survey.backups.iter().filter(|backup| backup.is_lost).count();
+        assert_eq!((count, survey.chain()), (lost, chain), "{survey:?}");
+        let is_named = problem(&survey, chain, false).map(|(_, message)| message.contains(deleted));
+        assert_eq!(is_named, (lost > 0).then_some(true), "{deleted}");
+    }
+}
+
+#[test]
+fn no_backup_counts_as_found_or_as_lost_if_a_program_fails() {
+    let failures = ["find", "pg_controldata", "pgbackrest", "sed", "sh", "sort", "tr", "xargs"]
+        .map(|name| (name, "exit 1"));
+    for (program, fault) in failures.into_iter().chain([
+        ("pgbackrest", "case $* in */2F/*) exit 39 ;; esac"),
+        ("pgbackrest", "case $* in */2F/*) echo .; kill -KILL $$ ;; esac"),
+        ("pgbackrest", "case $* in */2F/*) echo unexpected; exit ;; esac"),
+        ("pgbackrest", "case $* in *archive*) exit 39 ;; esac"),
+        ("xargs", "cat >/dev/null"),
+    ]) {
+        let survey = survey(program, fault);
+        assert!(matches!(survey.fault, Some(Fault::Unusable(_))), "{program}: {fault}: {survey:?}");
+        assert_eq!((survey.ranges(true), survey.backups), (vec![], vec![]), "{program}: {fault}");
+    }
+}
