@@ -10,7 +10,7 @@ mod shard;
 mod stateless;
 mod topo_server;
 
-pub use child::finalizer::FINALIZER;
+pub use child::finalizer::{FINALIZER, IMPORT_FINALIZER};
 pub use child::objects::workload_kinds;
 pub(crate) use child::tenant::IDENTITY;
 pub use context::Context;

@@ -70,6 +70,8 @@ pub enum EventReason {
     CohortMemberRemoved,
     /// An import is complete, was abandoned, or was ignored because the database has data.
     ImportEnded,
+    /// A database was deleted during its import, and its slot could not be dropped ([imports](import.md#failures)).
+    ImportSlotLeft,
     /// The orchestrators start in all cells, because the startup of the cluster is complete or took too long.
     BringUpEnded,
     /// The gateways of the cells were restarted, because a database that shared them has left.

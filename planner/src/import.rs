@@ -3,12 +3,15 @@
 //! Its state is a [`Record`] in the new database: the comment of the role `multigres_import`. So it follows the data
 //! through failovers, restarts of the operator and the loss of the status, and a finished import is never repeated.
 
-use multigres_crds::v1alpha1::ImportFrom;
+use multigres_crds::v1alpha1::{ImportFrom, ImportStatus, ImportStep};
 use postgres_protocol::escape::escape_literal;
 use serde::{Deserialize, Serialize};
 
 /// Query whose result is a [`Found`] as JSON.
 pub const STATE: &str = include_str!("import/state.sql");
+
+/// Time without progress after which an import has failed. A failover at either end takes less.
+pub const PATIENCE_SECONDS: i64 = 120;
 
 /// The state of the new database.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -46,6 +49,28 @@ pub struct Record {
     pub remark: Option<String>,
     /// Sentences about what could not be removed from a source.
     pub leftovers: Option<String>,
+    /// WAL that the slot keeps in the source.
+    pub retained_bytes: Option<i64>,
+    /// Time from the first to the latest problem since the subscription made progress. The remark has the cause.
+    pub stalled_seconds: Option<i64>,
+    /// Sentences about the intended differences from the source.
+    pub differences: Vec<String>,
+    /// True while triggers, checks or row security may be turned off in the copy.
+    pub suspended: bool,
+}
+
+impl Record {
+    /// True if the subscription has had problems and no progress for too long.
+    pub fn is_stalled(&self) -> bool {
+        matches!(self.stage, Stage::Syncing | Stage::Following)
+            && self.stalled_seconds.is_some_and(|seconds| seconds >= PATIENCE_SECONDS)
+    }
+}
+
+/// True if the source has a slot, or may get one before the status shows it.
+pub fn may_have_slot(wanted: Option<&ImportFrom>, status: &ImportStatus) -> bool {
+    let is_starting = matches!(status.step, ImportStep::Checking | ImportStep::Copying);
+    status.slot.is_some() || (is_starting && wanted.is_some_and(ImportFrom::is_logical))
 }
 
 /// The progress of an import.
@@ -112,7 +137,7 @@ pub fn next<'a>(wanted: Option<&'a ImportFrom>, found: &'a Found, is_backed_up: 
         (Stage::Finishing, _) => Next::Run(Task::Cutover, &record.from),
         (Stage::Copied, _) if !is_other && is_backed_up => Next::End(Stage::Imported),
         (Stage::Copied, _) if !is_other => Next::AwaitBackup,
-        _ if record.slot.is_some() && (is_other || wanted.is_none()) => {
+        _ if (record.slot.is_some() || record.suspended) && (is_other || wanted.is_none()) => {
             Next::Run(Task::Release, &record.from)
         }
         (_, None) => Next::End(Stage::Abandoned),
@@ -187,6 +212,29 @@ mod tests {
             (None, Stage::Finishing, false, Next::Run(Task::Cutover, &former)),
         ] {
             assert_eq!(next(wanted, &at(stage, &follows), is_backed_up), expected, "{wanted:?} {stage:?}");
+        }
+    }
+
+    #[test]
+    fn an_abandoned_dump_gets_back_its_row_security() {
+        let dump = request("Dump", "a", false).request();
+        let mut found = at(Stage::Copying, &dump);
+        found.record.as_mut().unwrap().suspended = true;
+        assert_eq!(next(None, &found, false), Next::Run(Task::Release, &dump));
+    }
+
+    #[test]
+    fn only_a_logical_import_that_has_begun_may_have_a_slot() {
+        let (dump, logical) = (request("Dump", "a", false), request("Logical", "a", false));
+        for (wanted, step, slot, expected) in [
+            (Some(&dump), ImportStep::Copying, None, false),
+            (Some(&logical), ImportStep::Copying, None, true),
+            (Some(&logical), ImportStep::Failed, None, false),
+            (Some(&logical), ImportStep::Done, None, false),
+            (None, ImportStep::Stopping, Some(String::new()), true),
+        ] {
+            let status = ImportStatus { step, slot, ..ImportStatus::default() };
+            assert_eq!(may_have_slot(wanted, &status), expected, "{wanted:?} {step:?}");
         }
     }
 

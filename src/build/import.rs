@@ -4,14 +4,15 @@
 //! source, and reads none of its Secrets.
 
 use k8s_openapi::api::core::v1::{Container, EnvVar};
-use multigres_crds::v1alpha1::{ImportFrom, MultiShard, MultiShardSpec, StringMap};
-use multigres_planner::import::Task;
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::{ImportFrom, ImportVerification, MultiShard, MultiShardSpec, StringMap};
+use multigres_planner::import::{PATIENCE_SECONDS, Task};
 use multigres_planner::logins::{ACCESS, settings_of_superuser};
 
 use super::container::{env, literal};
 use super::job::{REQUEST, RETRIES, Work};
 use super::pooler::{DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, digest};
-use super::{Environment, Manifest, direct, network_policy, volume};
+use super::{Environment, Manifest, Ownership, direct, network_policy, volume};
 
 const SCRIPT: &str = concat!(
     include_str!("steps.sh"),
@@ -30,6 +31,9 @@ const INTERRUPTIBLE: &str = r#"trap 'exit 143' TERM; sh -c "$0" import "$1" & wa
 const SOURCE: &str = "source";
 const SOURCE_PATH: &str = "/var/run/secrets/source";
 
+/// Longest time for which a deleted database waits until its slot is dropped.
+pub const DELETION_SECONDS: u16 = 120;
+
 /// One task of an import.
 pub struct Import<'a> {
     /// The shard of the new database.
@@ -45,6 +49,9 @@ pub struct Import<'a> {
 impl Import<'_> {
     /// Value of the label [`REQUEST`]. It leaves out the script, so that an upgrade of the operator interrupts no copy.
     pub fn request(&self) -> String {
+        if self.is_deleted() {
+            return self.shard.uid_str().to_owned();
+        }
         let image = self.shard.spec.pools.first().map(|pool| &pool.postgres.image);
         // This is plain data, so serialization cannot fail.
         digest(&serde_json::to_string(&(<&str>::from(self.task), self.settings(), image)).unwrap_or_default())
@@ -68,11 +75,12 @@ impl Import<'_> {
             }
             (None, None) => volume::empty(SOURCE),
         };
+        let password = volume::secret_key(PASSWORD, &spec.password.secret_key_ref, "password");
         let volumes = vec![
             self.claim().map_or_else(|| volume::empty(DATA), |claim| volume::claimed(DATA, claim.name)),
             // An import must be able to end without its source.
             volume::optional(secret),
-            volume::secret_key(PASSWORD, &spec.password.secret_key_ref, "password"),
+            if self.is_deleted() { volume::optional(password) } else { password },
         ];
         let mounts = vec![
             volume::mount_read_only(SOURCE, SOURCE_PATH),
@@ -84,7 +92,16 @@ impl Import<'_> {
             env: Some(variables.collect::<Vec<EnvVar>>()),
             ..work.container("import", &["sh", "-c", INTERRUPTIBLE], mounts)
         };
-        Some(work.job(Vec::new(), container, volumes, None))
+        // A failed task would start again if its Job expired. But the Job of a deleted shard must end by itself: it has
+        // no owner, because a deletion in the foreground would remove it at once.
+        work.kept_seconds = self.is_deleted().then_some(30);
+        work.deadline_seconds = self.is_deleted().then_some(i64::from(DELETION_SECONDS));
+        let ownership = if self.is_deleted() { Ownership::Retained } else { Ownership::Controlled };
+        Some(Manifest { ownership, ..work.job(Vec::new(), container, volumes, None) })
+    }
+
+    fn is_deleted(&self) -> bool {
+        self.shard.metadata.deletion_timestamp.is_some()
     }
 
     /// Lets the Job and the instances connect to a source whose cluster has NetworkPolicies.
@@ -106,6 +123,7 @@ impl Import<'_> {
         let fixed = [
             ("POSTGRES_PASSWORD_FILE", PASSWORD_FILE.to_owned()),
             ("CHECK", CHECK.to_owned()),
+            ("PATIENCE", PATIENCE_SECONDS.to_string()),
             ("ACCESS", ACCESS.to_owned()),
             // The operator adds the shard's parameters later.
             ("SETTINGS_OF_SUPERUSER", settings_of_superuser(&StringMap::new())),
@@ -133,6 +151,14 @@ impl Import<'_> {
                 ("SOURCE_HOSTS", direct::voters(source).join(",")),
                 ("SOURCE_USER", "postgres".to_owned()),
             ]);
+        }
+        // These are absent by default, so that the Jobs of earlier releases keep their digest.
+        if from.verify == Some(ImportVerification::Counts) {
+            settings.push(("CHECKSUMS", false.to_string()));
+        }
+        if self.is_deleted() {
+            let slot = self.shard.status.as_ref().and_then(|status| status.import.as_ref()?.slot.clone());
+            settings.extend([("IS_DELETED", true.to_string()), ("LAST_SLOT", slot.unwrap_or_default())]);
         }
         settings
     }

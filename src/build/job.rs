@@ -35,6 +35,10 @@ pub(super) struct Work<'a> {
     pub pool: &'a ShardPool,
     pub name: String,
     pub labels: Labels,
+    /// Time for which the finished Job is kept. None keeps it until it is deleted.
+    pub kept_seconds: Option<i32>,
+    /// Time after which the Job fails.
+    pub deadline_seconds: Option<i64>,
     retries: i32,
 }
 
@@ -42,7 +46,15 @@ impl<'a> Work<'a> {
     /// None if the shard has no pool.
     pub fn of(shard: &'a MultiShard, name: String, retries: i32) -> Option<Self> {
         let labels = Labels::of_shard(&shard.spec.names()).of(Component::Restore);
-        Some(Self { shard, pool: shard.spec.pools.first()?, name, labels, retries })
+        Some(Self {
+            shard,
+            pool: shard.spec.pools.first()?,
+            name,
+            labels,
+            kept_seconds: Some(KEPT_SECONDS),
+            deadline_seconds: None,
+            retries,
+        })
     }
 
     /// A container with the image of PostgreSQL. It also mounts the volume [`DATA`].
@@ -99,7 +111,8 @@ impl<'a> Work<'a> {
         let spec = JobSpec {
             template,
             backoff_limit: Some(self.retries),
-            ttl_seconds_after_finished: Some(KEPT_SECONDS),
+            ttl_seconds_after_finished: self.kept_seconds,
+            active_deadline_seconds: self.deadline_seconds,
             pod_failure_policy: Some(failure_policy()),
             ..JobSpec::default()
         };

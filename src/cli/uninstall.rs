@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 use super::Exit;
 use crate::admission::AUTHORITY;
 use crate::client::Clients;
-use crate::controllers::FINALIZER;
+use crate::controllers::{FINALIZER, IMPORT_FINALIZER};
 use crate::election::LEASE;
 use crate::install;
 
@@ -77,7 +77,9 @@ where
 
 /// The objects with the operator's finalizer, each as kind and `namespace/name`.
 fn held<K: HasKind>(objects: &[PartialObjectMeta<K>]) -> impl Iterator<Item = String> {
-    let is_held = |object: &&PartialObjectMeta<K>| object.finalizers().iter().any(|name| name == FINALIZER);
+    let is_held = |object: &&PartialObjectMeta<K>| {
+        object.finalizers().iter().any(|name| name == FINALIZER || name == IMPORT_FINALIZER)
+    };
     objects.iter().filter(is_held).map(|object| format!("{} {}", K::KIND.as_str(), name(object)))
 }
 

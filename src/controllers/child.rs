@@ -115,6 +115,11 @@ pub trait Child:
         ready(Ok(()))
     }
 
+    /// Removes what the import of a deleted child has added to its source. Returns true if the deletion may go on.
+    fn release_source(&self, _cx: &Context, _waited: Duration) -> impl Future<Output = bool> + Send {
+        ready(true)
+    }
+
     /// True if the child's pods must not start before its record is written.
     fn awaits_record(&self, _cx: &Context) -> bool {
         false

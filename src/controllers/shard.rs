@@ -26,6 +26,7 @@ mod superuser;
 mod task;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use multigres_crds::v1alpha1::{MultiShard, MultiShardStatus};
 use multigres_planner::shard::decide;
@@ -60,6 +61,10 @@ impl Child for MultiShard {
 
     async fn remove_record(&self, cx: &Context, global: &Access) -> Result<(), Error> {
         cx.topology.remove_database(global, &self.spec).await
+    }
+
+    async fn release_source(&self, cx: &Context, waited: Duration) -> bool {
+        import::release_source(self, cx, waited).await
     }
 
     async fn ensure_record(&self, cx: &Context) -> Result<RecordWrite, Trouble> {

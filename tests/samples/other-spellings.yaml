@@ -74,5 +74,5 @@ spec:
               primary: {replicas: 2, dataVolumeClaimTemplate: *volume}
       - name: upgraded
         spec:
-          importFrom: {cluster: spellings, database: short}
+          importFrom: {cluster: spellings, database: short, verify: Counts, exclude: {schemas: [auth], extensions: [pg_net], eventTriggers: [watch]}}
           pools: *pools

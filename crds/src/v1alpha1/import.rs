@@ -33,6 +33,39 @@ pub struct ImportFrom {
     /// its connection Secrets. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cutover: Option<bool>,
+    /// How the rows of the copy are compared with the source. `Counts` is faster, but misses changed values.
+    /// Default: `Checksums`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verify: Option<ImportVerification>,
+    /// Objects of the source that are not copied, such as those of a hosting platform.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exclude: Option<ImportExclusions>,
+}
+
+/// The way in which the rows of a copy are compared with its source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
+pub enum ImportVerification {
+    Checksums,
+    Counts,
+}
+
+/// Objects that an import leaves out.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ImportExclusions {
+    /// Names of schemas. The extensions in them are left out too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub schemas: Vec<String>,
+    /// Names of extensions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub extensions: Vec<String>,
+    /// Names of event triggers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub event_triggers: Vec<String>,
 }
 
 impl ImportFrom {
@@ -62,7 +95,9 @@ impl ImportFrom {
     /// The settings that decide what is copied. If they change, the copy starts again.
     #[must_use]
     pub fn request(&self) -> Self {
-        Self { method: Some(self.method.unwrap_or_default()), convert: None, cutover: None, ..self.clone() }
+        let method = Some(self.method.unwrap_or_default());
+        let exclude = self.exclude.clone().filter(|exclude| *exclude != ImportExclusions::default());
+        Self { method, exclude, convert: None, cutover: None, verify: None, ..self.clone() }
     }
 }
 
@@ -103,6 +138,12 @@ pub struct ImportStatus {
     /// The replication slot and the publication in the source, while they may exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slot: Option<String>,
+    /// WAL that the slot keeps in the source, in bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retained_bytes: Option<i64>,
+    /// The intended differences between the copy and its source.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub differences: Vec<String>,
 }
 
 /// A step of an import.

@@ -57,7 +57,8 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
         ..ImportFrom::default()
     };
     if let Some(mut new) = session.api::<MultigresCluster>().get_opt(&name).await.map_err(failed)? {
-        let is_begun = import_of(&mut new, &database).is_some_and(|own| own.request() == from);
+        let is_begun = import_of(&mut new, &database)
+            .is_some_and(|own| ImportFrom { exclude: None, ..own.request() } == from);
         ensure!(is_begun, "there is a cluster {} already; name a new one with --to", quote(&name));
         let shards = resolve::shards(&new).filter(|shard| shard.spec.database == database);
         let images: Vec<String> =
@@ -89,6 +90,9 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
         return Ok(ExitCode::from(INTERRUPTED));
     };
     print_line(&done.message)?;
+    for difference in &done.differences {
+        print_line(difference)?;
+    }
     let secrets =
         format!("kubectl get secrets -l {}={name}{}", multigres_crds::labels::CLUSTER, session.options());
     print_line(&format!("move the clients to the connection Secrets of cluster {name}: {secrets}"))?;

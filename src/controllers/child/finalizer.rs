@@ -2,7 +2,8 @@
 //!
 //! A topology server that the operator manages is deleted with the cluster, or kept together with the data that it
 //! describes. An external one may serve other clusters too. So a child with a record in an external topology gets a
-//! finalizer, which keeps it until the record is removed, but only for a limited time.
+//! finalizer, which keeps it until the record is removed, but only for a limited time. A second finalizer does the same
+//! for the replication slot of an import.
 
 use std::time::Duration;
 
@@ -22,6 +23,8 @@ use crate::status::Trouble;
 
 /// Keeps a child until its record is removed.
 pub const FINALIZER: &str = "multigres.com/topology";
+/// Keeps a shard until the slot of its import is dropped.
+pub const IMPORT_FINALIZER: &str = "multigres.com/import";
 
 /// Longest time for which an unreachable topology delays a deletion.
 const RECORD_TIMEOUT: Duration = Duration::from_mins(1);
@@ -34,11 +37,10 @@ pub async fn add_finalizer<K: Child>(child: &K, cx: &Context) -> Result<(), Trou
     let external = child
         .topology_record()
         .is_some_and(|record| !is_managed_etcd(&record.global.address, record.cluster, namespace));
-    if !external || has_finalizer(child) {
+    if !external {
         return Ok(());
     }
-    let finalizers = child.finalizers().iter().map(String::as_str).chain([FINALIZER]).collect();
-    set_finalizers(child, cx, finalizers).await.map_err(|error| {
+    set(child, cx, FINALIZER, true).await.map_err(|error| {
         Trouble::passing(
             Reason::ApiServerUnreachable,
             format!("finalizer of {}: {}", child.name_any(), api_error::message(&error)),
@@ -51,7 +53,7 @@ pub async fn add_finalizer<K: Child>(child: &K, cx: &Context) -> Result<(), Trou
 pub enum Finalization {
     /// The finalizer is removed.
     Done,
-    /// The API server refused to remove the finalizer. Try again.
+    /// The API server refused to remove the finalizer, or the slot of an import is being dropped. Try again.
     Again,
     /// The record is not removed yet. Try again.
     Waits(Trouble),
@@ -59,12 +61,21 @@ pub enum Finalization {
 
 /// Removes the record of a child that is being deleted, if possible, and then the finalizer.
 pub async fn finalize<K: Child>(child: &K, cx: &Context) -> Finalization {
-    if !has_finalizer(child) {
+    if !has_finalizer(child) && !has(child, IMPORT_FINALIZER) {
         return Finalization::Done;
     }
     let (uid, now) = (child.uid_str(), cx.clock.moment());
     let is_first = !cx.children.deletions.contains(uid);
     let waited = now.since(*cx.children.deletions.lock().entry(uid.to_owned()).or_insert(now));
+    if has(child, IMPORT_FINALIZER) {
+        // The status has the name of the slot, so it is not written meanwhile.
+        if child.release_source(cx, waited).await
+            && remove(child, cx, IMPORT_FINALIZER).await == Finalization::Done
+        {
+            cx.children.deletions.remove(uid);
+        }
+        return Finalization::Again;
+    }
     if let Err(trouble) = remove_record(child, cx).await {
         if waited <= RECORD_TIMEOUT {
             let trouble = explain_wait(child, &trouble);
@@ -77,9 +88,11 @@ pub async fn finalize<K: Child>(child: &K, cx: &Context) -> Finalization {
         let note = format!("The record in the topology was not removed: {}", trouble.message);
         cx.events.warning(&child.object_ref(&()), EventReason::TopologyRecordLeft, note).await;
     }
-    let finalizers =
-        child.finalizers().iter().map(String::as_str).filter(|name| *name != FINALIZER).collect();
-    match set_finalizers(child, cx, finalizers).await {
+    remove(child, cx, FINALIZER).await
+}
+
+async fn remove<K: Child>(child: &K, cx: &Context, finalizer: &str) -> Finalization {
+    match set(child, cx, finalizer, false).await {
         Ok(()) => Finalization::Done,
         Err(kube::Error::Api(status)) if status.code == 404 => Finalization::Done,
         Err(error) => {
@@ -118,10 +131,21 @@ async fn remove_record<K: Child>(child: &K, cx: &Context) -> Result<(), Trouble>
 
 /// True if the record of a child is removed from an external topology before the child is deleted.
 pub fn has_finalizer<K: Child>(child: &K) -> bool {
-    child.finalizers().iter().any(|finalizer| finalizer == FINALIZER)
+    has(child, FINALIZER)
 }
 
-async fn set_finalizers<K: Child>(child: &K, cx: &Context, finalizers: Vec<&str>) -> kube::Result<()> {
+fn has<K: Child>(child: &K, finalizer: &str) -> bool {
+    child.finalizers().iter().any(|name| name == finalizer)
+}
+
+/// Adds or removes a finalizer, unless the child is as wanted.
+pub async fn set<K: Child>(child: &K, cx: &Context, finalizer: &str, is_wanted: bool) -> kube::Result<()> {
+    if has(child, finalizer) == is_wanted {
+        return Ok(());
+    }
+    let mut finalizers = child.finalizers().to_vec();
+    finalizers.retain(|name| name != finalizer);
+    finalizers.extend(is_wanted.then(|| finalizer.to_owned()));
     let api = cx.api::<K>(child.namespace_str());
     // Write the whole list, and only if it has not changed since it was read.
     let patch =

@@ -68,6 +68,9 @@ pub async fn act(
         objects::apply(shard, cx, pass, seen, decision).await
     };
     pass.result.troubles.extend(routes::follow(shard, cx, seen, import.as_ref()).await);
+    if !shard.spec.paused {
+        import::guard_slot(shard, cx, import.as_ref()).await;
+    }
     // The next pod of an instance needs the mark that this leaves.
     joined::inspect(shard, cx, &seen.state).await;
     if let Some(action) = decision.action.as_ref().filter(|action| action.is_planned()) {

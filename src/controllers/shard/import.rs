@@ -1,20 +1,24 @@
 //! Imports the data of a shard. A Job copies it into the running primary, and clients get their Secrets afterwards.
 
+mod deletion;
 mod report;
 
 use std::sync::Arc;
 
 use k8s_openapi::api::batch::v1::Job;
-use kube::api::ApiResource;
+use kube::api::{Api, ApiResource, Patch};
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{ImportFrom, ImportStatus, ImportStep, MultiShard, Truth};
 use multigres_planner::import::{self, Found, Next, Stage, Task};
 use multigres_planner::shard::ShardState;
+use serde_json::json;
 
+pub use self::deletion::{guard_slot, release_source};
 use self::report::{Obstacle, Progress};
 pub use self::report::{condition, trouble};
 use super::{backups, job_message};
+use crate::apply::patch_params;
 use crate::build::import::Import;
 use crate::build::job::REQUEST;
 use crate::controllers::child::objects::apply;
@@ -63,12 +67,10 @@ pub async fn plan(
     if let Some(ended) = before.filter(|before| before.step.is_final()) {
         return (from.is_some() || ended.step == ImportStep::Abandoned).then(|| ended.clone());
     }
-    let name = shard.spec.names().import();
-    let job = cx.objects.get(&ObjectKey::new("Job", shard.namespace_str(), &name));
-    if from.is_none() && before.is_none() && job.is_none() {
+    let importer = Importer::of(shard, cx);
+    if from.is_none() && before.is_none() && importer.job.is_none() {
         return None;
     }
-    let importer = Importer { shard, cx, name, job };
     let status = match importer.step(seen, wanted).await {
         Ok(status) => status,
         Err(obstacle) => {
@@ -120,7 +122,24 @@ struct Importer<'a> {
     job: Option<Observed>,
 }
 
-impl Importer<'_> {
+impl<'a> Importer<'a> {
+    fn of(shard: &'a MultiShard, cx: &'a Context) -> Self {
+        let name = shard.spec.names().import();
+        let job = cx.objects.get(&ObjectKey::new("Job", shard.namespace_str(), &name));
+        Self { shard, cx, name, job }
+    }
+
+    /// The shards of the database that a request names.
+    fn sources(&self, from: &ImportFrom) -> Vec<Arc<MultiShard>> {
+        self.cx
+            .stores
+            .shards
+            .state()
+            .into_iter()
+            .filter(|source| is_source(source, self.shard, from))
+            .collect()
+    }
+
     fn key(&self, kind: &'static str) -> ObjectKey {
         ObjectKey::new(kind, self.shard.namespace_str(), &self.name)
     }
@@ -133,10 +152,7 @@ impl Importer<'_> {
         }
         // This comes first, so that no pod changes the record after it is read.
         let is_idle = self.job.is_none() && self.has_no_pods().await;
-        let found = self.execute(import::STATE.to_owned()).await?.ok_or(Obstacle::Pods)?;
-        let found: Found = serde_json::from_str(&found).map_err(|error| {
-            Obstacle::Sql(format!("the comment of role multigres_import is damaged: {error}"))
-        })?;
+        let found = self.read().await?;
         let copied =
             found.record.as_ref().filter(|record| matches!(record.stage, Stage::Copied | Stage::Following));
         let is_backed_up = match copied.and_then(|record| record.copied) {
@@ -164,6 +180,24 @@ impl Importer<'_> {
         Ok(report::status(&self.name, &found, is_backed_up, progress))
     }
 
+    async fn read(&self) -> Result<Found, Obstacle> {
+        let found = self.execute(import::STATE.to_owned()).await?.ok_or(Obstacle::Pods)?;
+        serde_json::from_str(&found).map_err(|error| {
+            Obstacle::Sql(format!("the comment of role multigres_import is damaged: {error}"))
+        })
+    }
+
+    /// Keeps a failed Job from expiring, as those of earlier releases do. Returns its task, if it can be read.
+    async fn keep_failed_job(&self) -> Option<String> {
+        let jobs: Api<Job> = Api::namespaced(self.cx.client.clone(), self.shard.namespace_str());
+        let spec = jobs.get(&self.name).await.ok()?.spec?;
+        if spec.ttl_seconds_after_finished.is_some() {
+            let patch = Patch::Merge(json!({"spec": {"ttlSecondsAfterFinished": null}}));
+            jobs.patch(&self.name, &patch_params(), &patch).await.ok()?;
+        }
+        spec.template.spec?.containers.into_iter().next()?.args?.pop()
+    }
+
     async fn execute(&self, statements: String) -> Result<Option<String>, Obstacle> {
         topology::execute(self.shard, self.cx, statements)
             .await
@@ -173,15 +207,23 @@ impl Importer<'_> {
     /// Lets the Job of a task run. That of another task ends first.
     async fn run(&self, task: Task, from: &ImportFrom, is_idle: bool, wanted: &mut Wanted) -> Progress {
         let Self { shard, cx, .. } = *self;
-        let sources: Vec<Arc<MultiShard>> =
-            cx.stores.shards.state().into_iter().filter(|source| is_source(source, shard, from)).collect();
+        let sources = self.sources(from);
         if task == Task::Copy && from.secret_ref.is_none() && sources.len() != 1 {
             return Progress::NoSource(sources.len());
         }
         let import = Import { shard, from, source: sources.first().map(AsRef::as_ref), task };
         wanted.manifests.extend(import.policy(&cx.environment));
-        let current =
-            self.job.as_ref().filter(|job| !job.deleting && job.has_label(REQUEST, &import.request()));
+        // A Job without an owner is that of a deleted database with this name.
+        let own = self.job.as_ref().filter(|job| !job.deleting && job.owner.is_some());
+        let has_failed = matches!(own.and_then(|job| job.job.as_deref()?.ended), Some((_, false)));
+        let failed_task = if has_failed { self.keep_failed_job().await } else { None };
+        // Another image or another host is no request to repeat a cutover.
+        let stays =
+            has_failed && task == Task::Cutover && failed_task.is_none_or(|name| name == <&str>::from(task));
+        let current = self
+            .job
+            .as_ref()
+            .filter(|job| stays || (!job.deleting && job.has_label(REQUEST, &import.request())));
         let claim = cx.objects.get(&self.key("PersistentVolumeClaim"));
         if current.is_some() || (is_idle && claim.is_none()) {
             wanted.kept.extend([self.key("Job"), self.key("PersistentVolumeClaim")]);

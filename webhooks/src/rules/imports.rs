@@ -57,7 +57,7 @@ fn is_sharded(groups: &[TableGroupSource<'_>]) -> bool {
 }
 
 rule!(
-    /// An import has one source, and fills a database with one shard that is not restored from a backup.
+    /// An import has one source, and fills a database with one shard that is not restored from a backup. What it excludes has valid names.
     I01 = cluster: well_formed, child: well_formed_in_shard
 );
 
@@ -119,6 +119,18 @@ fn check_form(
             "needs the method Logical; set that, or remove cutover",
         );
     }
+    let Some(exclude) = &from.exclude else { return };
+    for (field, names) in [
+        ("exclude.schemas", &exclude.schemas),
+        ("exclude.extensions", &exclude.extensions),
+        ("exclude.eventTriggers", &exclude.event_triggers),
+    ] {
+        let is_invalid = |name: &&String| !(1..=63).contains(&name.len()) || name.contains(char::is_control);
+        if let Some(name) = names.iter().find(is_invalid) {
+            let message = "has an invalid name; use 1 to 63 bytes without control characters";
+            report.error(&path.field(field), Reason::Invalid, name, message);
+        }
+    }
 }
 
 rule!(
@@ -176,14 +188,14 @@ fn data_is_kept(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// A dump misses later writes. A logical import keeps a slot in its source, which only its end or the removal of `importFrom` drops.
+    /// A dump misses later writes. A logical import keeps a slot in its source until it ends or is given up.
     I04 = cluster: effects
 );
 
 fn effects(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     each_import(cx, |_, DatabaseTemplate { name, .. }, from, before| {
         let effect = if from.is_logical() {
-            "a slot keeps WAL in the source; to give up, remove importFrom before the database"
+            "a slot keeps WAL in the source until the cutover; to give up, remove importFrom"
         } else {
             "a dump misses later writes; stop those to the source, or use the method Logical"
         };
@@ -201,12 +213,13 @@ fn effects(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         match (cx.new.cluster.spec.database(name), &status.slot) {
             (Some(new), _) if new.spec.import_from.is_none() => {
                 report.warn(format!(
-                    "{}: the import is abandoned; clients get the incomplete data, with unset sequences",
+                    "{}: the import is abandoned; clients get the incomplete data",
                     quote(name)
                 ));
             }
-            (None, Some(slot)) => report
-                .warn(format!("run in the source of the import: SELECT pg_drop_replication_slot('{slot}')")),
+            (None, Some(slot)) => report.warn(format!(
+                "if the source keeps its slot, run there: SELECT pg_drop_replication_slot('{slot}')"
+            )),
             _ => {}
         }
     }
@@ -254,6 +267,11 @@ mod tests {
                 ),
                 (from(json!({"cluster": "b", "cutover": true})), &[&format!("Invalid {PATH}.cutover")]),
                 ([logical("a"), vec![restored]].concat(), &[&format!("Forbidden {PATH}")]),
+                (from(json!({"cluster": "b", "exclude": {"schemas": ["Odd *"]}})), &[]),
+                (
+                    from(json!({"cluster": "b", "exclude": {"schemas": ["a\nb"]}})),
+                    &[&format!("Invalid {PATH}.exclude.schemas")],
+                ),
                 (sharded, &["Forbidden spec.databases.templates[1].spec.importFrom"]),
             ],
         );
@@ -289,9 +307,8 @@ mod tests {
 
     #[test]
     fn an_import_that_is_given_up_causes_a_warning() {
-        let abandoned =
-            "\"short\": the import is abandoned; clients get the incomplete data, with unset sequences";
-        let slot = "run in the source of the import: SELECT pg_drop_replication_slot('s')";
+        let abandoned = "\"short\": the import is abandoned; clients get the incomplete data";
+        let slot = "if the source keeps its slot, run there: SELECT pg_drop_replication_slot('s')";
         let removed =
             || vec![edit(SHORT, "/name", json!("other")), edit(SHORT, "/spec/importFrom", json!(null))];
         update(

@@ -49,6 +49,10 @@ pub fn status(job: &str, found: &Found, is_backed_up: bool, progress: Progress) 
     let stage = found.record.as_ref().map(|record| record.stage);
     let record = found.record.clone().unwrap_or_default();
     let (step, mut message) = match &progress {
+        Progress::Runs(Task::Copy, _) if record.is_stalled() => (
+            ImportStep::Failed,
+            "The import makes no progress. It continues if you remove the cause.".to_owned(),
+        ),
         Progress::Runs(task, _) => running(*task, stage, is_backed_up),
         Progress::AwaitsBackup => running(Task::Copy, stage, false),
         Progress::Stops => (ImportStep::Stopping, "The Job of the import ends.".to_owned()),
@@ -78,14 +82,18 @@ pub fn status(job: &str, found: &Found, is_backed_up: bool, progress: Progress) 
     // A subscription that runs has got over the failures of earlier pods.
     let failure = failure
         .filter(|_| !matches!(stage, Some(Stage::Syncing | Stage::Following)) || record.lag_bytes.is_none());
+    let retained_bytes = record.retained_bytes.filter(|_| record.slot.is_some());
+    let amount = retained_bytes
+        .filter(|_| step == ImportStep::Failed)
+        .map(|bytes| format!("at least {} MiB of ", bytes / (1 << 20)))
+        .unwrap_or_default();
     let sentences = [
         record.leftovers,
         record.remark,
         failure.map(|why| format!("An attempt has failed and is repeated: {why}.")),
-        record
-            .slot
-            .as_ref()
-            .map(|slot| format!("Slot {slot} keeps WAL in the source; to drop it, remove importFrom.")),
+        record.slot.as_ref().map(|slot| {
+            format!("Slot {slot} keeps {amount}WAL in the source; to drop it, remove importFrom.")
+        }),
     ];
     for sentence in sentences.into_iter().flatten() {
         message = format!("{message} {sentence}");
@@ -104,6 +112,8 @@ pub fn status(job: &str, found: &Found, is_backed_up: bool, progress: Progress) 
         total_bytes: record.total_bytes,
         lag_bytes: record.lag_bytes,
         slot: record.slot,
+        retained_bytes,
+        differences: record.differences,
     }
 }
 
@@ -166,6 +176,20 @@ mod tests {
         let message = |step| waiting(Some(&at(step)), &error).message;
         assert_eq!(message(ImportStep::Following), "The import waits for the new database: disk full.");
         assert_eq!(message(ImportStep::CuttingOver), "Lift it.");
+    }
+
+    #[test]
+    fn an_import_without_progress_fails_with_its_cause_and_its_wal() {
+        for (seconds, step, words) in [
+            (119, ImportStep::Following, "No key. Slot s keeps WAL"),
+            (120, ImportStep::Failed, "No key. Slot s keeps at least 3 MiB of WAL"),
+        ] {
+            let record = json!({"stage": "Following", "slot": "s", "remark": "No key.", "stalledSeconds": seconds,
+                "retainedBytes": 3_200_000});
+            let found = Found { record: from_value(record).unwrap(), ..Found::default() };
+            let status = status("j", &found, true, Progress::Runs(Task::Copy, None));
+            assert!(status.step == step && status.message.contains(words), "{status:?}");
+        }
     }
 
     #[test]
