@@ -18,12 +18,21 @@ const SCRIPT: &str = concat!(
     include_str!("steps.sh"),
     include_str!("import/sessions.sh"),
     include_str!("import/copy.sh"),
+    include_str!("import/restore.sh"),
+    include_str!("import/proof.sh"),
     include_str!("import/follow.sh"),
     include_str!("import/fence.sh"),
     include_str!("import/cutover.sh"),
     include_str!("import/main.sh")
 );
-const CHECK: &str = include_str!("import/check.sql");
+
+macro_rules! sql_files {
+    ($($name:literal),*) => {
+        &[$(($name, include_str!(concat!("import/sql/", $name, ".sql")))),*]
+    };
+}
+/// Names and contents of the script's SQL. Each is a variable of its own, because Linux limits an argument to 128 KiB.
+const SQL: &[(&str, &str)] = sql_files!["advance_sequences", "cause", "check", "clear", "create_extensions", "definitions", "differences", "disown", "extensions", "grant_access", "health", "keep_rights", "keep_roles", "locale", "objects", "omitted", "prelude", "privileged", "profile", "publish", "read_rights", "refresh", "relations", "restricted", "resume", "rights", "schemas", "sequences", "set_path", "settings", "skipped", "slot", "sums", "suspend", "tables", "transfer", "ungroup", "unpublishable"];
 /// Runs the script, and ends at once on SIGTERM. A shell would first wait for its current command.
 const INTERRUPTIBLE: &str = r#"trap 'exit 143' TERM; sh -c "$0" import "$1" & wait $!"#;
 
@@ -87,9 +96,10 @@ impl Import<'_> {
             volume::mount_read_only(PASSWORD, PASSWORD_PATH),
         ];
         let variables = self.variables().into_iter().map(|(name, value)| env(name, &literal(&value)));
+        let sql = SQL.iter().map(|(name, text)| env(&format!("SQL_{}", name.to_uppercase()), &literal(text)));
         let container = Container {
             args: Some(vec![literal(SCRIPT), <&str>::from(self.task).to_owned()]),
-            env: Some(variables.collect::<Vec<EnvVar>>()),
+            env: Some(variables.chain(sql).collect::<Vec<EnvVar>>()),
             ..work.container("import", &["sh", "-c", INTERRUPTIBLE], mounts)
         };
         // A failed task would start again if its Job expired. But the Job of a deleted shard must end by itself: it has
@@ -118,11 +128,10 @@ impl Import<'_> {
         Work::of(self.shard, self.shard.spec.names().import(), RETRIES)
     }
 
-    /// All variables of the script.
+    /// The variables of the script, without its SQL files.
     fn variables(&self) -> Vec<(&'static str, String)> {
         let fixed = [
             ("POSTGRES_PASSWORD_FILE", PASSWORD_FILE.to_owned()),
-            ("CHECK", CHECK.to_owned()),
             ("PATIENCE", PATIENCE_SECONDS.to_string()),
             ("ACCESS", ACCESS.to_owned()),
             // The operator adds the shard's parameters later.

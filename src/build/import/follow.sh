@@ -21,6 +21,8 @@ SQL
 # Lets the current primary log in to the source, and sets $connection to the connection string for that.
 lend_login() {
     connection="$address $primary passfile=$PLACED.pgpass"
+    # Imports of earlier releases have no version. Their subscription would restart with another connection string.
+    [ -z "$version" ] || connection="$connection options='$(no_timeouts) -c role=none'"
     place "$OWN_PASSWORD" pgpass
     if [ -s "$SECRET/ca.crt" ]; then
         connection="$connection sslrootcert=$PLACED.crt"
@@ -35,32 +37,29 @@ SQL
 subscribe() {
     slot=multigres_import_$(at_target --command='select system_identifier from pg_catalog.pg_control_system()')
     note "\"slot\": \"$slot\", \"timeline\": \"$(timeline)\""
-    at_source <<'SQL'
-select pg_catalog.format('create publication %I%s', :'slot', ' for table ' || pg_catalog.string_agg('only ' || name, ', '))
-from (:relations) it where relkind = 'r' \gexec
+    insist at_source --output=/dev/null <<SQL
+$SQL_PUBLISH
 SQL
     lend_login
     at_target --set=connection="$connection" <<'SQL'
 -- The first copy arrives in the encoding of the database, and is read in that of the superuser. The operator resets this later.
 select pg_catalog.format('alter role postgres in database %I set client_encoding = %L',
     pg_catalog.current_database(), pg_catalog.getdatabaseencoding()) \gexec
+-- The slot waits for all transactions of the source.
+set statement_timeout = '10min';
 -- By default, a subscription confirms rows that no standby has. A failover would lose them.
 create subscription :"slot" connection :'connection' publication :"slot" with (synchronous_commit = on);
 SQL
     note '"stage": "Syncing"'
 }
 
-# Sets $lag to the bytes of WAL that the copy lacks. Exits if the source no longer has them.
+# Reads the state of the slot. Exits if the source no longer has the WAL that the copy lacks.
 measure_lag() {
-    lag=$(
-        at_source <<'SQL'
-select greatest(pg_catalog.pg_current_wal_lsn() - confirmed_flush_lsn, 0)
-    from pg_catalog.pg_replication_slots it, pg_catalog.pg_publication
-where slot_name = :'slot' and pubname = :'slot' and pg_catalog.to_jsonb(it) ->> 'wal_status' is distinct from 'lost'
-SQL
-    )
-    [ -n "$lag" ] || exit "$LOST"
-    lag=$(line "$lag" | number)
+    measured=$(line "$SQL_SLOT" | at_source)
+    [ -n "$measured" ] || exit "$LOST"
+    IFS='|' read -r lag retained position is_blocked <<SLOT
+$(line "$measured" | tr -cd '0-9|tf')
+SLOT
 }
 
 # Lets the next pod copy again.
@@ -78,32 +77,65 @@ round() {
     lend_login
     remove_fence
     measure_lag
-    problem=$(
-        at_target <<'SQL'
-select 'The subscription fails or restarts; the log of the primary has the reason.'
-from pg_catalog.pg_stat_subscription join pg_catalog.pg_stat_subscription_stats using (subid)
-where relid is null
-    and (pid is null or sync_error_count > 0 and exists (select from pg_catalog.pg_subscription_rel where srsublsn is null))
-SQL
-    )
-    note "\"lagBytes\": $lag" "$problem"
-    is_copied=$(at_target --command="select not exists (select from pg_catalog.pg_subscription_rel where srsubstate <> 'r')")
-    [ "$is_copied/$stage" != t/Syncing ] || copied Following
+    health=$(line "$SQL_HEALTH" | at_target)
+    IFS='|' read -r waiting errors problem <<HEALTH
+${health:-1|0|The subscription was dropped. $(how_to_repeat)}
+HEALTH
+    if [ "$waiting/$stage" = 0/Syncing ]; then
+        read_profile
+        refresh_views
+        at_target --command=analyze
+        note "\"stage\": \"Following\", \"copied\": $(date +%s)"
+    fi
+    [ "$errors" -le "$known_errors" ] || problem='The subscription fails'
+    [ -z "$problem" ] || [ "$errors" = 0 ] || problem=$problem$(cause)
+    [ "$is_blocked" = f ] || problem='The copy waits for a long transaction in the source'
+    [ "$waiting" = 0 ] || position=$waiting
+    known_errors=$errors
+    note_progress "$position" "$problem" ", \"lagBytes\": $lag, \"retainedBytes\": $retained"
 }
 
-# Never ends by itself. Either end may be down for a long time.
+# Prints the end of a sentence with the last error of the subscription.
+cause() {
+    logged=$(line "$SQL_CAUSE" | at_target) || true
+    line ": ${logged:-see the log of the primary}"
+}
+
+# Records for how long there have been problems at the position $1. $2 is the current problem, and $3 has further fields.
+# The copy of a large table fails only now and then, so a problem is over only after a quiet time.
+note_progress() {
+    now=$(date +%s)
+    [ "$1" = "$known_position" ] && [ $((now - latest)) -le $((5 * PATIENCE)) ] || earliest=0 latest=0 known_problem=
+    if [ -n "$2" ]; then
+        [ "$earliest" != 0 ] || earliest=$now
+        latest=$now known_problem=$2.
+    elif [ "$waiting/$lag" = 0/0 ]; then
+        earliest=0 latest=0 known_problem=
+    fi
+    line "$1 $known_errors $earliest $latest $known_problem" >"$STATE/progress"
+    # A single problem may be a worker that is just starting.
+    [ "$latest" != "$earliest" ] || known_problem=
+    note "\"stalledSeconds\": $((latest - earliest))${3:-}" "$known_problem"
+}
+
+# Never ends by itself, unless PostgreSQL refuses a statement. Either end may be down for a long time.
 follow() {
+    line 'none 0 0 0' >"$STATE/progress"
+    pause=0
     while :; do
+        read -r known_position known_errors earliest latest known_problem <"$STATE/progress"
         # The shell would ignore errors within a function that is part of a condition.
-        round 2>"$STATE/error" &
+        round 2>"$STATE/round" &
         wait $! || case $? in
         "$LOST") start_again ;;
+        "$REFUSED") exit "$REFUSED" ;;
         *)
-            cat "$STATE/error"
-            note '' "A connection fails: $(last_error "$STATE/error")." || true
+            cat "$STATE/round"
+            note_progress "$known_position" "A connection fails: $(last_error "$STATE/round")" || true
             ;;
         esac
-        sleep 5
+        pause=$((pause < 5 ? pause + 1 : 5))
+        sleep "$pause"
     done
 }
 
@@ -150,14 +182,38 @@ SQL
 SELECT pg_drop_replication_slot('$slot'); DROP PUBLICATION $slot;"
 }
 
+clean_source() {
+    drop_slots
+    remove_fence &
+    wait $! || left="${left:+$left }If the source is fenced, run there: $(how_to_lift)"
+}
+
 # Removes everything that the import has added at both ends, except the data.
 release() {
     [ -n "$slot" ] || return 0
     note '"stage": "Copying"'
     unsubscribe
-    drop_slots
-    remove_fence &
-    wait $! || left="${left:+$left }If the source is fenced, run there: $(how_to_lift)"
+    clean_source
     note '"slot": null, "lagBytes": null' '' "$left"
     slot=
+}
+
+# Prepares an incomplete copy for clients. The source may be lost, and somebody may have dropped objects of the copy.
+abandon() {
+    set_sequences &
+    wait $! || true
+    line "$SQL_ADVANCE_SEQUENCES" | at_target --set=ON_ERROR_STOP=0 >/dev/null
+    resume_checks --set=ON_ERROR_STOP=0
+    note '"suspended": false'
+}
+
+# Releases the source of a database that is being deleted, and whose pods may be gone. A copy that has taken over may live on
+# in its volumes, so its source stays fenced.
+forsake() {
+    TARGET="$TARGET connect_timeout=3"
+    stage=$(recorded stage) && slot=$(recorded slot) || stage='' slot=$LAST_SLOT
+    [ -n "$slot" ] || return 0
+    [ -z "$stage" ] || unsubscribe || true
+    if [ "$stage" = Finishing ]; then drop_slots; else clean_source; fi
+    [ -z "$left" ] || fail "$left"
 }

@@ -3,7 +3,7 @@
 # Sessions of an import at both ends, and its record in the new database (`planner/src/import.rs`).
 #
 # Passwords are only in files in memory and in the environment. Values from the source reach the target as variables of
-# psql, never as statements.
+# psql, never as statements. The file `sql/name.sql` is in the variable $SQL_NAME.
 
 STATE=/data/import
 SECRET=/var/run/secrets/source
@@ -12,15 +12,17 @@ OWN_PASSWORD=/dev/shm/own.pgpass
 PLACED=/dev/shm/source
 # Both ends give up a connection to a dead node after half a minute.
 TIMEOUTS='connect_timeout=10 keepalives_idle=10 keepalives_interval=5 keepalives_count=4'
-# The schemas that are not copied, as a pattern for SQL.
-FOREIGN='^(pg_|multigres_import_|(information_schema|multigres|multigres_shard)$)'
+# Settings that a database may have changed, and on which the text of values and names depends.
+OPTIONS='-c quote_all_identifiers=off -c lc_monetary=C -c array_nulls=on -c xmloption=content -c jit=off'
+# Largest total size of the tables that are copied behind the fence. It bounds the time without writes.
+MOST_BYTES=16777216
 # A condition that is true unless the object `it` belongs to an extension, or is part of another object.
 IS_OWN="not exists (select from pg_catalog.pg_depend where (classid, objid, objsubid) = (it.tableoid, it.oid, 0)
     and deptype in ('e', 'i')
     and refclassid <> 'pg_class'::pg_catalog.regclass)"
-RELATIONS="select it.oid, pg_catalog.format('%I.%I', nspname, relname) as name, relkind, relnamespace, relowner, relpersistence,
-    relreplident, relispopulated from pg_catalog.pg_class it join pg_catalog.pg_namespace on pg_namespace.oid = relnamespace
-    where nspname !~ '$FOREIGN' and $IS_OWN"
+IS_PUBLISHED="it.oid in (select prrelid from pg_catalog.pg_publication_rel join pg_catalog.pg_publication on pg_publication.oid = prpubid
+    where pubname = :'slot')"
+snapshot='' version='' profile='{}' keeps_rights=false checksums=${CHECKSUMS:-true}
 
 # Prints the first of these keys that the source's Secret has.
 key() {
@@ -54,30 +56,84 @@ read_source() {
     (umask 077 && line "*:*:*:*:$(key password | tr -d '\r\n' | sed 's/[\\:]/\\&/g')" >"$OWN_PASSWORD")
 }
 
-# Runs psql with the arguments. Its statements have the variables `slot` and `relations`.
+# Runs psql with the arguments. Its statements can use these variables, some of which are queries.
 session() {
     psql --no-psqlrc --no-password --quiet --tuples-only --no-align --set=ON_ERROR_STOP=1 \
-        --set=slot="${slot:-}" --set=relations="$RELATIONS" "$@"
+        --set=slot="${slot:-}" --set=request="$REQUEST" --set=roles="$ROLES" --set=converts="$CONVERTS" --set=profile="$profile" \
+        --set=keeps_rights="$keeps_rights" --set=checksums="$checksums" --set=is_own="$IS_OWN" --set=is_published="$IS_PUBLISHED" \
+        --set=schemas="$SQL_SCHEMAS" --set=extensions="$SQL_EXTENSIONS" --set=relations="$SQL_RELATIONS" \
+        --set=objects="$SQL_OBJECTS" --set=rights="$SQL_RIGHTS" --set=settings="$SQL_SETTINGS" --set=set_path="$SQL_SET_PATH" \
+        --set=unpublishable="$SQL_UNPUBLISHABLE" --set=locale="$SQL_LOCALE" "$@"
+}
+
+# Prints the options that turn off the timeouts of the source.
+no_timeouts() {
+    printf ' -c %s_timeout=0' statement lock idle_in_transaction_session
+    [ "${version:-0}" -lt 140000 ] || printf ' -c idle_session_timeout=0'
+    [ "${version:-0}" -lt 170000 ] || printf ' -c transaction_timeout=0'
 }
 
 # Runs a command with the settings for the source, where the user need not be a superuser.
 in_source() {
     PGOPTIONS="-c search_path=pg_catalog,pg_temp -c role=none -c standard_conforming_strings=on -c row_security=off \
--c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 -c client_min_messages=warning \
+$OPTIONS $(no_timeouts) -c client_min_messages=warning \
 -c default_transaction_isolation=read\\ committed -c default_transaction_read_only=$([ "$METHOD" = Dump ] && echo on || echo off)" \
         "$@"
 }
 
 at_source() {
-    PGCLIENTENCODING=UTF8 in_source session --dbname="$source" "$@"
+    PGCLIENTENCODING=UTF8 in_source session --dbname="$source" ${snapshot:+"--set=snapshot=$snapshot"} "$@"
 }
 
 TARGET="host=$TARGET_HOSTS target_session_attrs=primary dbname=$DATABASE $TIMEOUTS"
 
-at_target() {
+# Runs a command with the password and the settings of the target's superuser.
+in_target() {
     PGPASSWORD=$(tr -d '\r\n' <"$POSTGRES_PASSWORD_FILE") \
-    PGOPTIONS="$PGOPTIONS -c synchronous_commit=on -c log_statement=none -c client_min_messages=warning" \
-        session --dbname="$TARGET user=postgres" "$@"
+    PGOPTIONS="$PGOPTIONS $OPTIONS -c synchronous_commit=on -c log_statement=none -c client_min_messages=warning" "$@"
+}
+
+at_target() {
+    in_target session --dbname="$TARGET user=postgres" "$@"
+}
+
+# Writes the JSON that the query $2 returns in the source into the file $1. Further arguments are for psql.
+ask() {
+    answer=$STATE/$1 query=$2
+    shift 2
+    line "$SQL_PRELUDE select coalesce(($query), '[]')" | at_source "$@" >"$answer"
+}
+
+# Prints the beginning of a script whose variable `found` has the file $1.
+given() {
+    line "$SQL_PRELUDE\\set found \`cat $STATE/$1\`"
+}
+
+# Runs the statements $3 at the end $1, given the file $2. Further arguments are for psql.
+tell() {
+    receiver=at_$1 script="$(given "$2")
+$3"
+    shift 3
+    line "$script" | "$receiver" "$@"
+}
+
+read_profile() {
+    profile=$(line "$SQL_PROFILE" | at_source --set=hosts="${SOURCE_HOSTS:-}")
+}
+
+# Lets the scripts with the prelude see the source as it is now, until `drop_snapshot` or the end of this process.
+take_snapshot() {
+    rm -f "$STATE/holder.in" "$STATE/holder.out"
+    mkfifo "$STATE/holder.in" "$STATE/holder.out"
+    (exec <"$STATE/holder.in" >"$STATE/holder.out" 2>"$STATE/holder.log" && at_source) &
+    exec 4>"$STATE/holder.in"
+    line 'begin isolation level repeatable read; select pg_export_snapshot();' >&4
+    read -r snapshot <"$STATE/holder.out" || fail "the source gives no snapshot: $(last_error "$STATE/holder.log")"
+}
+
+drop_snapshot() {
+    exec 4>&-
+    snapshot=
 }
 
 # Prints the digits of the input.

@@ -3,7 +3,7 @@ with target as (
   select * from pg_catalog.jsonb_to_record(:'target') as facts (version int, extensions text[], roles text[], locale jsonb)
 ),
 relations as (:relations),
-tables as (select * from relations where relkind = 'r' and :is_logical),
+unpublishable as (select * from (:unpublishable) it where :is_logical),
 me as (select * from pg_catalog.pg_roles where rolname = current_user),
 here as (select * from pg_catalog.pg_database where datname = pg_catalog.current_database()),
 named (problem, remedy, name) as (
@@ -14,32 +14,58 @@ named (problem, remedy, name) as (
   select 'Row security hides rows of', 'give the user BYPASSRLS', name from relations
   where relkind in ('r', 'p') and pg_catalog.row_security_active(oid)
   union all
-  select 'The image lacks the extensions', 'use an image that has them, or drop them', extname::pg_catalog.text
-  from pg_catalog.pg_extension, target where extname <> all (extensions)
+  select 'The image lacks the extensions', 'use an image that has them, or add them to importFrom.exclude.extensions',
+    extname::pg_catalog.text
+  from (:extensions) it, target where extname <> all (extensions)
   union all
   select 'Policies name the roles', 'add them to roles', rolname::pg_catalog.text from pg_catalog.pg_roles, target
   where rolname <> all (roles || pg_catalog.string_to_array(:'roles', ','))
-    and exists (select from pg_catalog.pg_policy where pg_roles.oid = any (polroles))
+    and rolname !~ '^pg_catalog.multigres_(owner|read_write|read_only)$' and not :keeps_rights
+    and exists (select from pg_catalog.pg_policy join relations on relations.oid = polrelid where pg_roles.oid = any (polroles))
   union all
-  select 'Only a superuser can create', 'drop them, and create them again after the import', name
+  select 'Only a superuser can create the event triggers', 'add them to importFrom.exclude.eventTriggers',
+    evtname::pg_catalog.text
+  from pg_catalog.pg_event_trigger it
+  where :is_own and (:'request'::pg_catalog.jsonb #> '{exclude,eventTriggers}' ? evtname) is not true
+  union all
+  select 'Only a superuser can create', 'drop them or exclude their schema, and create them again after the import', name
   from (
-    select 'event trigger ' || evtname from pg_catalog.pg_event_trigger it where :is_own
-    union all select 'server ' || srvname from pg_catalog.pg_foreign_server it where :is_own
-    union all select 'operator class ' || opcname from pg_catalog.pg_opclass it where it.oid >= 16384 and :is_own
+    select 'server ' || srvname from pg_catalog.pg_foreign_server it where :is_own
+    union all select 'operator class ' || opcname from pg_catalog.pg_opclass it
+      where opcnamespace in (select oid from (:schemas) place) and :is_own
     union all select 'function ' || it.oid::pg_catalog.regproc from pg_catalog.pg_proc it
         join pg_catalog.pg_language on pg_language.oid = prolang
-      where it.oid >= 16384 and not lanpltrusted and prokind <> 'a' and :is_own
+      where pronamespace in (select oid from (:schemas) place) and not lanpltrusted and prokind <> 'a' and :is_own
   ) as objects (name)
   union all
   select 'The user does not own', 'use their owner or a superuser', name from relations
-  where relkind in ('r', 'p') and :is_logical and not pg_catalog.pg_has_role(relowner, 'usage')
+  where relkind in ('r', 'p') and is_own and :is_logical and not pg_catalog.pg_has_role(relowner, 'usage')
   union all
-  select 'Updates could not be replicated for', 'add a primary key, or set REPLICA IDENTITY FULL', name from tables
-  where relreplident <> 'f' and not exists (
-    select from pg_catalog.pg_index where indrelid = tables.oid and indisvalid and indimmediate
-      and (relreplident = 'd' and indisprimary or relreplident = 'i' and indisreplident))
+  select pg_catalog.format('At most %s are copied at the cutover, and changes cannot be replicated for',
+    pg_catalog.pg_size_pretty(:most_bytes::pg_catalog.int8)),
+    'make them logged tables with a plain primary key as replica identity, shrink them, or use the method Dump',
+      pg_catalog.format('%s (%s)', name, reason)
+  from unpublishable
+  where pg_catalog.pg_relation_size(oid) > 0 and (select pg_catalog.sum(pg_catalog.pg_table_size(oid))
+    from unpublishable) > :most_bytes
   union all
-  select 'No WAL is written for', 'run ALTER TABLE with SET LOGGED', name from tables where relpersistence = 'u'
+  -- Earlier subscribers ignore the options of their connection. A slow copy takes 5,000 bytes in a millisecond.
+  select 'A timeout would cancel the copy of', 'run ALTER ROLE with SET statement_timeout = 0 for the user', name
+  from relations, target
+  where :is_logical and relkind = 'r' and pg_catalog.pg_table_size(oid) / 5000 > nullif(:timeout, 0)
+    and version % 100 < ('{18,14,10,6}'::pg_catalog.int4[])[version / 10000 - 14]
+  union all
+  select distinct 'With another owner, row security would show other rows in the views',
+    'give them and their tables one owner without BYPASSRLS, or set security_invoker', it.name
+  from relations it join pg_catalog.pg_roles owner on owner.oid = it.relowner join pg_catalog.pg_rewrite on ev_class = it.oid
+    join pg_catalog.pg_depend on (classid, objid, refclassid) = (pg_rewrite.tableoid, pg_rewrite.oid,
+      'pg_class'::pg_catalog.regclass)
+    join pg_catalog.pg_class used on used.oid = refobjid
+  where it.is_own and it.relkind in ('v', 'm') and used.relrowsecurity and not :keeps_rights
+    and not exists (select from pg_catalog.pg_options_to_table(it.reloptions)
+      where case when option_name = 'security_invoker' then option_value::pg_catalog.bool end)
+    and used.relforcerowsecurity = (rolsuper or rolbypassrls
+      or not used.relforcerowsecurity and pg_catalog.pg_has_role(owner.oid, used.relowner, 'usage'))
 ),
 problems (text) as (
   select pg_catalog.format('%s %s%s; %s', problem,

@@ -1,0 +1,23 @@
+create type spot as (corners point[]);
+create table document (id int, v json);
+create table shape (id int, v spot);
+create table lowered (a text, k text generated always as (lower(a)) stored primary key);
+create table keyless (v text);
+create table empty ();
+create unlogged table fleeting (id serial primary key);
+create table deferred (id int primary key deferrable);
+alter table document replica identity full;
+alter table shape replica identity full;
+insert into document values (1, '{}');
+insert into shape values (1, row(array[point(1, 2)]));
+insert into lowered values ('A');
+insert into keyless values ('\.'), (E'a\n\\.\nb'), (null), ('');
+insert into empty default values;
+insert into deferred values (1), (2);
+-- meanwhile
+update document set id = 2;
+update shape set id = 2;
+update lowered set a = 'B';
+delete from keyless where v = '';
+insert into fleeting default values;
+update deferred set id = 3 - id;
