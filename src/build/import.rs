@@ -31,8 +31,47 @@ macro_rules! sql_files {
         &[$(($name, include_str!(concat!("import/sql/", $name, ".sql")))),*]
     };
 }
-/// Names and contents of the script's SQL. Each is a variable of its own, because Linux limits an argument to 128 KiB.
-const SQL: &[(&str, &str)] = sql_files!["advance_sequences", "cause", "check", "clear", "create_extensions", "definitions", "differences", "disown", "extensions", "grant_access", "health", "keep_rights", "keep_roles", "locale", "objects", "omitted", "prelude", "privileged", "profile", "publish", "read_rights", "refresh", "relations", "restricted", "resume", "rights", "schemas", "sequences", "set_path", "settings", "skipped", "slot", "sums", "suspend", "tables", "transfer", "ungroup", "unpublishable"];
+/// Names and contents of the script's SQL. Each is a variable of its own.
+const SQL: &[(&str, &str)] = sql_files![
+    "advance_sequences",
+    "cause",
+    "check",
+    "clear",
+    "create_extensions",
+    "definitions",
+    "differences",
+    "disown",
+    "extensions",
+    "grant_access",
+    "health",
+    "keep_rights",
+    "keep_roles",
+    "locale",
+    "objects",
+    "omitted",
+    "prelude",
+    "privileged",
+    "profile",
+    "publish",
+    "read_rights",
+    "refresh",
+    "relations",
+    "restricted",
+    "resume",
+    "rights",
+    "schemas",
+    "sequences",
+    "set_path",
+    "settings",
+    "skipped",
+    "slot",
+    "sums",
+    "suspend",
+    "tables",
+    "transfer",
+    "ungroup",
+    "unpublishable"
+];
 /// Runs the script, and ends at once on SIGTERM. A shell would first wait for its current command.
 const INTERRUPTIBLE: &str = r#"trap 'exit 143' TERM; sh -c "$0" import "$1" & wait $!"#;
 
@@ -180,3 +219,6 @@ fn smallest_volume(shard: &MultiShardSpec) -> i128 {
         pools.filter_map(|pool| pool.data_volume_claim_template.resources.requests.storage.as_ref()?.value());
     sizes.min().map_or(i64::MAX.into(), |size| size.in_thousandths() / 1000)
 }
+
+// Linux limits an argument to 128 KiB.
+const _: () = assert!(SCRIPT.len() < 128 * 1024);

@@ -59,7 +59,7 @@ prepare() {
     fi
 }
 
-DETACH='If an extension has created them later, detach them with ALTER EXTENSION, or use importFrom.exclude'
+DETACH='No dump has what was added to an extension; update it, detach them with ALTER EXTENSION, or use importFrom.exclude'
 
 # Tries everything that needs no change of the source, with the restored schema.
 rehearse() {

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# shellcheck disable=SC2154 # `read_source` and `read_profile` set the variables of the source.
+# shellcheck disable=SC2153,SC2154 # `read_source` and `read_profile` set the variables of the source.
 # Dumps the source and restores it: first the schema on trial, and for the method Dump once more with the rows.
 
 # Number of tables that are copied at the same time.
@@ -120,6 +120,7 @@ suspend_checks() {
     line "$SQL_PRELUDE$SQL_SUSPEND" | at_target
 }
 
+# shellcheck disable=SC2120 # Other parts of the script pass options for psql.
 resume_checks() {
     line "$SQL_RESUME" | at_target "$@"
 }

@@ -26,7 +26,7 @@ facts (name, structure, text) as (
     from own join pg_catalog.pg_sequence on seqrelid = own.oid
   union all select 'index ' || indexrelid::pg_catalog.regclass, row (name, indisunique, indnatts)::pg_catalog.text,
     pg_catalog.pg_get_indexdef(indexrelid)
-    from own join pg_catalog.pg_index on indrelid = own.oid and indisvalid
+    from relations join pg_catalog.pg_index on indrelid = relations.oid and indisvalid
   union all select pg_catalog.format('constraint %I on %s', conname, name),
     row (contype, convalidated, condeferrable, condeferred)::pg_catalog.text,
       pg_catalog.pg_get_constraintdef(it.oid)

@@ -1,6 +1,8 @@
 -- Prints the number of rows of each table in `found`, and a sum of their hashes. Runs in a transaction.
-select pg_catalog.format('select %L, pg_catalog.sum(pg_catalog.hashtextextended(pg_catalog.encode(pg_catalog.lo_get(%s, at, 1048576), ''hex''), at)) '
-    'from pg_catalog.lo_open(%2$s, 262144) file, pg_catalog.generate_series(0, pg_catalog.lo_lseek64(file, 0, 2) + pg_catalog.lo_close(file), 1048576) at where %s',
+select pg_catalog.format('select %L, '
+    'pg_catalog.sum(pg_catalog.hashtextextended(pg_catalog.encode(pg_catalog.lo_get(%s, at, 1048576), ''hex''), at)) '
+    'from pg_catalog.lo_open(%2$s, 262144) file, '
+    'pg_catalog.generate_series(0, pg_catalog.lo_lseek64(file, 0, 2) + pg_catalog.lo_close(file), 1048576) at where %s',
   'large object ' || oid, oid, :'checksums')
 from pg_catalog.pg_largeobject_metadata \gexec
 -- Each query locks all indexes of its table. The rollback frees the lock table, which the source shares with its clients.
