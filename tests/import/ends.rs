@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_operator::build::import::Import;
-use multigres_planner::import::{Found, Record, STATE, Task};
+use multigres_planner::import::{Found, Record, STATE, Stage, Task};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, from_value, json};
 use tempfile::TempDir;
@@ -23,6 +23,9 @@ const TARGET: &str = "users_db";
 const ACCESS: &str = "local all mover,multigres_import scram-sha-256\nlocal all all trust\nhostssl all mover 127.0.0.0/8 scram-sha-256\n";
 const TARGET_SETTINGS: &str =
     "log_statement = all\nwal_retrieve_retry_interval = 200\ntimezone = 'Asia/Tokyo'";
+/// Lets PostgreSQL 18 find the directory `extension`.
+const EXTENSIONS: &str =
+    concat!("extension_control_path = '$system:", env!("CARGO_MANIFEST_DIR"), "/tests/import'");
 
 pub struct Ends {
     /// The processes of the source and the target.
@@ -30,6 +33,8 @@ pub struct Ends {
     pub source: Server,
     pub target: Server,
     pub shard: MultiShard,
+    /// Variables that replace those of the Job.
+    pub variables: Vec<(&'static str, String)>,
     directory: TempDir,
 }
 
@@ -46,18 +51,23 @@ impl Drop for Job {
 impl Ends {
     /// PostgreSQL 15 with an application's database, and an empty 17. None on a machine without `micromamba`.
     pub async fn start(method: &str) -> Option<Self> {
-        Self::start_from("15.18", method).await
+        Self::start_between("15.18", "17.10", method).await
     }
 
-    /// The same with another version of the source.
-    pub async fn start_from(version: &'static str, method: &str) -> Option<Self> {
-        let Some((source, target)) = Server::new(version).zip(Server::new("17.10")) else {
+    /// The same with other versions.
+    pub async fn start_between(source: &'static str, target: &'static str, method: &str) -> Option<Self> {
+        let Some((source, target)) = Server::new(source).zip(Server::new(target)) else {
             testbed::report("import: not run against PostgreSQL, which is installed with micromamba");
             return None;
         };
         let start = async |server: &Server, settings: &str| {
             fs::write(server.file("pg_hba.conf"), ACCESS).unwrap();
-            server.start(settings).await.unwrap().0
+            let extensions = if server.version.starts_with("18.") { EXTENSIONS } else { "" };
+            server
+                .start(&format!("{settings}\nmax_locks_per_transaction = 10\n{extensions}"))
+                .await
+                .unwrap()
+                .0
         };
         let running = [start(&source, "").await, start(&target, TARGET_SETTINGS).await];
         psql(
@@ -78,9 +88,10 @@ impl Ends {
             source,
             target,
             shard,
+            variables: Vec::new(),
             directory: tempfile::tempdir().unwrap(),
         };
-        for directory in ["secrets/source", "secrets/multigres", "memory"] {
+        for directory in ["secrets/source", "secrets/multigres", "memory", "bin"] {
             fs::create_dir_all(ends.file(directory)).unwrap();
         }
         fs::write(ends.file("secrets/multigres/password"), "unused").unwrap();
@@ -90,6 +101,92 @@ impl Ends {
             ends.set_key(key, value);
         }
         Some(ends)
+    }
+
+    /// Empties both databases for another import, whose user is a superuser.
+    pub fn reset(&mut self, method: &str) {
+        if self.record().is_some_and(|record| record.slot.is_some()) {
+            self.run(Task::Release).unwrap();
+        }
+        for (server, database) in [(&self.source, SOURCE), (&self.target, TARGET)] {
+            let sql = format!(
+                r#"drop database "{database}" with (force); create database "{database}";
+                select 'drop role ' || oid::regrole from pg_roles where oid >= 16384 \gexec"#
+            );
+            self.script(server, "postgres", &sql);
+        }
+        self.at_source("create role app login");
+        self.at_target(
+            "create schema multigres; create table multigres.own (); create role multigres_pooler superuser",
+        );
+        self.set_key("username", "postgres");
+        self.shard.spec.import_from =
+            from_value(json!({"method": method, "secretRef": {"name": "old"}})).unwrap();
+    }
+
+    fn script(&self, server: &Server, database: &str, sql: &str) -> String {
+        let file = self.file("script.sql");
+        fs::write(
+            &file,
+            format!("set statement_timeout = 0; set default_transaction_read_only = off;\n{sql}"),
+        )
+        .unwrap();
+        psql(server, "postgres", database, &["-f", file.to_str().unwrap()]).unwrap()
+    }
+
+    pub fn source_script(&self, sql: &str) {
+        self.script(&self.source, SOURCE, sql);
+    }
+
+    pub fn target_script(&self, sql: &str) {
+        self.script(&self.target, TARGET, sql);
+    }
+
+    /// For each end, its schema according to `pg_dump`, its rows, and the results of further queries.
+    pub fn contents(&self, probe: &str) -> [String; 2] {
+        [(&self.source, SOURCE), (&self.target, TARGET)].map(|(server, database)| {
+            let mut dump = Command::new(self.target.programs().join("pg_dump"));
+            dump.args([
+                "-sOx",
+                "-N",
+                "multigres",
+                "-N",
+                "multigres_import_[0-9]*",
+                "-U",
+                "postgres",
+                "-h",
+                server.host(),
+                database,
+            ]);
+            let output = dump.env("PGTZ", "GMT").env_remove("PGPORT").output().unwrap();
+            assert!(output.status.success(), "{output:?}");
+            let schema = String::from_utf8(output.stdout).unwrap();
+            let rows = self.script(server, database, &[include_str!("contents.sql"), probe].concat());
+            let is_noise = |line: &str| {
+                line.is_empty() || line.starts_with(['-', '\\']) || line.contains("TRIGGER multigres_import_")
+            };
+            schema.lines().filter(|line| !is_noise(line)).chain(rows.lines()).collect::<Vec<_>>().join("\n")
+        })
+    }
+
+    /// Runs the copy until it ends or follows its source.
+    pub fn copy(&self) -> Result<(), (i32, String)> {
+        let mut job = self.spawn(Task::Copy);
+        let follows = || self.record().is_some_and(|record| record.stage == Stage::Following);
+        self.until("the copy ends or follows", || {
+            std::thread::sleep(Duration::from_millis(200));
+            job.0.try_wait().unwrap().is_some() || follows()
+        });
+        if follows() { Ok(()) } else { self.finish(job) }
+    }
+
+    /// Runs the copy until it has made no progress for some seconds.
+    pub fn stall(&self) -> Record {
+        let _job = self.spawn(Task::Copy);
+        self.until("the copy stalls", || {
+            self.record().is_some_and(|record| record.stalled_seconds > Some(2))
+        });
+        self.record().unwrap()
     }
 
     pub async fn restart_source(&mut self, settings: &str) {
@@ -163,9 +260,10 @@ impl Ends {
             .envs(variables.map(|variable| (text(&variable["name"]), text(&variable["value"]))));
         let log = File::options().create(true).append(true).open(self.file("log")).unwrap();
         command
-            .env("PATH", format!("{}:/usr/bin:/bin", self.target.programs().display()))
+            .env("PATH", format!("{root}/bin:{}:/usr/bin:/bin", self.target.programs().display()))
             .env("TARGET_HOSTS", format!("/absent,{}", self.target.host()))
             .env("LAST_WORDS", self.file("words"))
+            .envs(self.variables.clone())
             .env_remove("PGPORT")
             .stdout(log.try_clone().unwrap())
             .stderr(log);

@@ -1,6 +1,8 @@
 //! The script of imports, between real servers.
 
+mod cases;
 mod ends;
+mod guards;
 
 use std::os::unix::fs::PermissionsExt;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,6 +10,7 @@ use std::time::{Duration, SystemTime};
 use std::{fs, iter, thread};
 
 use multigres_certs::Authority;
+use multigres_crds::v1alpha1::ImportVerification;
 use multigres_planner::import::{Stage, Task, end};
 
 use self::ends::{Ends, PASSWORD, SOURCE, psql};
@@ -24,8 +27,8 @@ fn is_at(ends: &Ends, stage: Stage) -> bool {
 }
 
 fn follow(ends: &Ends) {
-    let _job = ends.spawn(Task::Copy);
-    ends.until("the copy follows", || is_at(ends, Stage::Following));
+    ends.copy().unwrap();
+    assert!(is_at(ends, Stage::Following));
 }
 
 /// Inserts an order as a driver does that overrides a read-only default. Returns its id.
@@ -74,7 +77,8 @@ async fn the_check_reports_all_problems_before_anything_is_copied() {
 
     ends.set_key("password", PASSWORD);
     ends.at_source(
-        "create table keyless (); create unlogged table fleeting (id int primary key); select lo_create(0);
+        "create table keyless with (fillfactor = 10) as select repeat('x', 800) from generate_series(1, 2500);
+        create unlogged table fleeting (id int primary key); insert into fleeting values (1); select lo_create(0);
         create extension adminpack; create policy other on orders to mover using (true); alter role mover noreplication;
         revoke pg_signal_backend from mover; create function low(int) returns int language internal as 'int4abs';
         update pg_database set datcollate = 'POSIX' where datname = current_database()",
@@ -86,8 +90,7 @@ async fn the_check_reports_all_problems_before_anything_is_copied() {
     for problem in [
         "cannot read public.fleeting, public.keyless;",
         "does not own public.fleeting, public.keyless;",
-        "replicated for public.keyless;",
-        "No WAL is written for public.fleeting;",
+        "replicated for public.fleeting (unlogged), public.keyless (no replica identity);",
         "Large objects",
         "wal_level is not logical",
         "lacks the extensions adminpack;",
@@ -155,9 +158,15 @@ async fn a_cutover_under_writes_loses_none() {
 
 #[tokio::test]
 async fn the_oldest_source_is_imported_by_a_job_that_dies_in_every_step() {
-    let Some(ends) = Ends::start_from("12.3", "Logical").await else { return };
-    let copy =
-        ["check the source", "prepare the database", "dump the schema", "restore the schema", "subscribe"];
+    let Some(ends) = Ends::start_between("12.3", "17.10", "Logical").await else { return };
+    let copy = [
+        "check the source",
+        "prepare the database",
+        "dump the schema",
+        "restore the schema",
+        "rehearse",
+        "subscribe",
+    ];
     for step in copy {
         drop(ends.spawn_until(Task::Copy, step));
         order(&ends).unwrap();
@@ -178,6 +187,7 @@ async fn the_oldest_source_is_imported_by_a_job_that_dies_in_every_step() {
 #[tokio::test]
 async fn after_a_failover_the_cutover_finds_a_skipped_update() {
     let Some(mut ends) = Ends::start("Logical").await else { return };
+    ends.shard.spec.import_from.as_mut().unwrap().verify = Some(ImportVerification::Counts);
     let first_copy = ends.spawn_until(Task::Copy, "follow the source");
     ends.until("the subscription runs", || ends.record().unwrap().lag_bytes.is_some());
     ends.fail_over().await;
@@ -247,7 +257,9 @@ async fn a_copy_that_differs_does_not_take_over_and_can_be_given_up() {
     order(&ends).unwrap();
 
     // An error is no reason to copy again.
-    ends.at_target("alter materialized view totals rename to other; create materialized view totals as select 1 / (count(*) - 499) from events with no data");
+    let view = "create materialized view share as select 1 / (count(*) - 499) as part from events";
+    ends.at_source(&format!("set role mover; {view}"));
+    ends.at_target(&format!("{view} with no data"));
     assert!(
         ends.run(Task::Cutover).unwrap_err().1.contains("division by zero")
             && is_at(&ends, Stage::CuttingOver)
@@ -258,7 +270,10 @@ async fn a_copy_that_differs_does_not_take_over_and_can_be_given_up() {
         create table newer (like guarded including all); drop table guarded; alter table newer rename to guarded",
     );
     let (_, words) = ends.run(Task::Cutover).unwrap_err();
-    assert!(words.contains("has changed: public.guarded public.late."), "{words}");
+    assert!(
+        words.contains("has changed: table public.late,") && words.contains("on public.guarded"),
+        "{words}"
+    );
 
     ends.at_source(words.split_once("run in the source: ").unwrap().1);
     assert!(ends.run(Task::Copy).unwrap_err().1.contains("the copy starts again"));
@@ -272,6 +287,7 @@ async fn a_copy_that_differs_does_not_take_over_and_can_be_given_up() {
     follow(&ends);
     ends.set_key("host", "/absent");
     ends.run(Task::Release).unwrap();
+    assert_eq!(ends.at_target("insert into orders default values returning id"), "2002");
     assert!(
         ends.record()
             .unwrap()

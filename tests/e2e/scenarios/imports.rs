@@ -22,6 +22,13 @@ const DIGESTS: &str = "select name, query_to_xml(format(query, name), false, tru
     order by name collate \"C\"";
 /// Gives the history of pgbench a replica identity, and a sequence.
 const KEY: &str = "alter table pgbench_history add id bigserial primary key";
+/// Rights and settings that an upgrade must keep, and a query for them.
+const RIGHTS: &str = "revoke all on pgbench_tellers from multigres_read_only;
+    grant select (tid) on pgbench_tellers to multigres_read_only;
+    alter database users_db set timezone = 'Asia/Tokyo'; alter role app set work_mem = '7MB'";
+const KEPT_RIGHTS: &str = "select has_table_privilege('multigres_read_only', 'pgbench_tellers', 'select'),
+    has_column_privilege('multigres_read_only', 'pgbench_tellers', 'tid', 'select'),
+    (select count(*) from pg_db_role_setting where setconfig && '{TimeZone=Asia/Tokyo,work_mem=7MB}')";
 /// Sets the variables with which programs in the pod of an instance connect to it.
 const LOCAL: &str = r#"export PGHOST=/data/pg_sockets PGUSER=postgres PGDATABASE=users_db PGPASSWORD="$(cat "$POSTGRES_PASSWORD_FILE")"; "#;
 
@@ -262,7 +269,8 @@ pub async fn a_plain_postgresql_moves_under_pgbench(bench: &mut Bench) -> anyhow
     bench.discard_cluster().await
 }
 
-/// The copy has another encoding than its source. The operator is killed at each step.
+/// The copy has another encoding than its source. The operator is killed at each step. A second import is deleted with its
+/// cluster, in the foreground, so that its pods end at once.
 pub async fn an_abandoned_import_leaves_no_slot(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
     let target = Target { kills_operator: true, ..plain_source(bench, "1").await? };
@@ -283,6 +291,18 @@ pub async fn an_abandoned_import_leaves_no_slot(bench: &mut Bench) -> anyhow::Re
     let stored = "select convert_to(trim(filler), current_setting('server_encoding')) from pgbench_branches";
     let stored = target.sql(&target.primary().await?, stored).await?;
     ensure!(stored == r"\xfc", "the text is stored as {stored}");
+
+    operator_is_scaled(&bench.node).await?;
+    target.kubectl(&["delete", "multigrescluster", target.name]).await?;
+    let target = Target { name: "deleted", kills_operator: false, ..target };
+    fields["importFrom"] = json!({"secretRef": {"name": "plain"}, "method": "Logical", "convert": true});
+    target.apply(&fields).await?;
+    target.reach("Following").await?;
+    ensure!(target.sql("plain", traces).await? == "1|1", "the source lacks the slot or the publication");
+    target
+        .kubectl(&["delete", "multigrescluster", target.name, "--cascade=foreground", "--timeout=5m"])
+        .await?;
+    ensure!(target.sql("plain", traces).await? == "0|0", "the deleted database has left its slot");
     bench.discard_cluster().await
 }
 
@@ -306,6 +326,7 @@ pub async fn postgresql_15_is_upgraded_to_17(bench: &mut Bench) -> anyhow::Resul
         kills_operator: false,
     };
     target.shell(&source, &format!("pgbench -i -q -s 2; psql -c '{KEY}'")).await?;
+    target.sql(&source, RIGHTS).await?;
     // The poolers keep their idle sessions, and so does this superuser. Its writes must fail nevertheless.
     let load = target.shell(&source, "pgbench -n -c 2 -R 15 -T 1500 2>&1 || true");
 
@@ -338,6 +359,8 @@ pub async fn postgresql_15_is_upgraded_to_17(bench: &mut Bench) -> anyhow::Resul
     let facts = target.sql(&primary, &facts).await?;
     ensure!(facts == format!("17|{acknowledged}"), "{acknowledged} writes were acknowledged: {facts}");
     target.has_the_data_of(&source).await?;
+    let rights = target.sql(&primary, KEPT_RIGHTS).await?;
+    ensure!(rights == "f|t|2", "the rights and settings are {rights}");
     let seen = old.ready().await?;
     ensure!(seen.primary() == Some(&source), "the fence has caused a failover");
     drop(old);
