@@ -102,14 +102,14 @@ cause() {
 }
 
 # Records for how long there have been problems at the position $1. $2 is the current problem, and $3 has further fields.
-# The copy of a large table fails only now and then, so a problem is over only after a quiet time.
+# The copy of a large table fails only now and then, so errors are over only after a quiet time.
 note_progress() {
     now=$(date +%s)
     [ "$1" = "$known_position" ] && [ $((now - latest)) -le $((5 * PATIENCE)) ] || earliest=0 latest=0 known_problem=
     if [ -n "$2" ]; then
         [ "$earliest" != 0 ] || earliest=$now
         latest=$now known_problem=$2.
-    elif [ "$waiting/$lag" = 0/0 ]; then
+    elif [ "$waiting/$lag" = 0/0 ] || [ "$known_errors" = 0 ]; then
         earliest=0 latest=0 known_problem=
     fi
     line "$1 $known_errors $earliest $latest $known_problem" >"$STATE/progress"

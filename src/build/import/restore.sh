@@ -11,10 +11,10 @@ attempt() {
     cat "$STATE/error"
     passing='FATAL:\|connection to server\|closed the connection\|deadlock detected\|conflict with recovery\|read-only transaction'
     if grep -q "$passing" "$STATE/error" || ! grep -q 'ERROR:' "$STATE/error"; then
-        fail "$(sed -n 's/.*\(FATAL\|ERROR\|error\): *//p' "$STATE/error" | head -n 1 | grep . || line "$1 has failed")"
+        fail "$(sed -n 's/.*\(FATAL\|ERROR\|error\): *//p' "$STATE/error" | head -n 1 | grep . || line 'a program has failed without a message')"
     fi
     sed -n '/due to user request/d; s/.*ERROR: *\(.*\)/\1./p; s/^Command was: \(..\{0,100\}\).*/(\1)/p' "$STATE/error" >>"$STATE/errors"
-    [ -s "$STATE/errors" ] || fail "$1 was cancelled"
+    [ -s "$STATE/errors" ] || fail 'a statement was cancelled'
 }
 
 # Refuses if an attempt had errors. A termination message has at most 4096 bytes.
