@@ -48,7 +48,8 @@ prepare() {
     size=$(at_source --command='select pg_catalog.pg_database_size(pg_catalog.current_database())' | number)
     note "\"from\": $REQUEST, \"stage\": \"Copying\", \"tables\": $tables, \"totalBytes\": $size, \"copied\": null, \"lagBytes\": null,
         \"stalledSeconds\": null, \"differences\": [], \"suspended\": true, \"version\": $version, \"keepsRights\": $keeps_rights"
-    at_target --command="select pg_catalog.pg_terminate_backend(pid, 10000) from pg_catalog.pg_stat_activity where usename = 'multigres_import'" >/dev/null
+    at_target --command="select pg_catalog.pg_terminate_backend(pid, 10000) from pg_catalog.pg_stat_activity
+        where usename = 'multigres_import'" >/dev/null
     resume_checks --set=ON_ERROR_STOP=0
     # An earlier attempt may have copied what is excluded now.
     line "$SQL_DISOWN$SQL_CLEAR" | at_target --set=request='{}' >/dev/null

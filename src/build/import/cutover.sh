@@ -40,10 +40,12 @@ check_schemas() {
     compare_schemas
     ask tables "$SQL_TABLES" --set=which=:is_published
     tell target tables "select name from pg_catalog.json_to_recordset(:'found') as (name text)
-        where name::pg_catalog.regclass not in (select srrelid from pg_catalog.pg_subscription_rel where srsubstate = 'r')" >"$STATE/missing"
+        where name::pg_catalog.regclass not in (
+            select srrelid from pg_catalog.pg_subscription_rel where srsubstate = 'r')" >"$STATE/missing"
     at_source --command="select 'large objects' from pg_catalog.pg_largeobject_metadata limit 1" >>"$STATE/missing"
     must_be_empty missing 'the subscription does not copy' "$(how_to_repeat)"
-    columns=$(line "select pg_catalog.sum(pg_attribute.xmin::pg_catalog.text::pg_catalog.int8) from pg_catalog.pg_attribute join pg_catalog.pg_class it on it.oid = attrelid
+    columns=$(line "select pg_catalog.sum(pg_attribute.xmin::pg_catalog.text::pg_catalog.int8)
+        from pg_catalog.pg_attribute join pg_catalog.pg_class it on it.oid = attrelid
         where :is_published" | at_source)
 }
 

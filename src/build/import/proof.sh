@@ -55,7 +55,8 @@ compare_schemas() {
         describe target
         contrast schema
         { cat "$STATE/differing" && line end; } >"$STATE/source.changes"
-        at_target --command="select pg_catalog.obj_description('multigres_import_notes'::pg_catalog.regnamespace, 'pg_namespace')" >"$STATE/target.changes"
+        at_target --command="select pg_catalog.obj_description('multigres_import_notes'::pg_catalog.regnamespace, 'pg_namespace')" \
+            >"$STATE/target.changes"
         contrast changes
         must_be_empty differing 'the schema of the source has changed' "Undo that, or repeat it in the copy. $(how_to_repeat)"
     else

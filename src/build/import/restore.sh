@@ -11,7 +11,8 @@ attempt() {
     cat "$STATE/error"
     passing='FATAL:\|connection to server\|closed the connection\|deadlock detected\|conflict with recovery\|read-only transaction'
     if grep -q "$passing" "$STATE/error" || ! grep -q 'ERROR:' "$STATE/error"; then
-        fail "$(sed -n 's/.*\(FATAL\|ERROR\|error\): *//p' "$STATE/error" | head -n 1 | grep . || line 'a program has failed without a message')"
+        fail "$(sed -n 's/.*\(FATAL\|ERROR\|error\): *//p' "$STATE/error" | head -n 1 | grep . ||
+            line 'a program has failed without a message')"
     fi
     sed -n '/due to user request/d; s/.*ERROR: *\(.*\)/\1./p; s/^Command was: \(..\{0,100\}\).*/(\1)/p' "$STATE/error" >>"$STATE/errors"
     [ -s "$STATE/errors" ] || fail 'a statement was cancelled'
@@ -87,7 +88,8 @@ as_loader() {
 
 # Some scripts of extensions use the search path with which their session began. Its schemas have nothing of the source yet.
 create_extensions() (
-    places=$(tell target extensions "select pg_catalog.regexp_replace(pg_catalog.string_agg(pg_catalog.quote_ident(nspname), ','), '[\\s\\\\]', '\\\\\\&', 'g')
+    places=$(tell target extensions "select
+        pg_catalog.regexp_replace(pg_catalog.string_agg(pg_catalog.quote_ident(nspname), ','), '[\\s\\\\]', '\\\\\\&', 'g')
         from pg_catalog.json_to_recordset(:'found') as (nspname text)") || exit
     PGOPTIONS="$PGOPTIONS -c search_path=$places"
     tell target extensions "$SQL_CREATE_EXTENSIONS"

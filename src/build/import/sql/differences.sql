@@ -18,6 +18,15 @@ with named (what, name) as (
       <> all (pg_catalog.string_to_array(:'roles', ','))
   union select 'Unlogged relations whose data a standby lacks', name from (:relations) it
     where relpersistence = 'u' and pg_catalog.pg_is_in_recovery()
+  union select 'Tables whose inherited columns now come first', name
+    from (:relations) it join pg_catalog.pg_attribute on attrelid = it.oid and attnum > 0 and not attisdropped
+    group by name
+    having pg_catalog.min(attnum) filter (where attinhcount = 0) < pg_catalog.max(attnum) filter (where attinhcount > 0)
+  union select 'Tables whose inherited checks are now NOT VALID, like those of their parent', name
+    from (:relations) it join pg_catalog.pg_inherits on inhrelid = it.oid
+      join pg_catalog.pg_constraint own on own.conrelid = it.oid and own.convalidated and not own.conislocal
+      join pg_catalog.pg_constraint parent on (parent.conrelid, parent.conname) = (inhparent, own.conname)
+    where not parent.convalidated and :'request'::pg_catalog.jsonb ->> 'method' = 'Logical'
   union select 'Publications that are not copied', pubname from pg_catalog.pg_publication where pubname !~ '^multigres_import_'
   union select 'Subscriptions that are not copied', subname from pg_catalog.pg_subscription
     where subdbid = (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database())

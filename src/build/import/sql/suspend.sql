@@ -26,7 +26,7 @@ select pg_catalog.format('insert into multigres_import_notes.pending (statement)
         pg_catalog.obj_description(it.oid, 'pg_constraint'))
   from pg_catalog.pg_constraint it join objects on (kind, objects.oid) in (('table', conrelid), ('type', contypid)),
     pg_catalog.replace(kind, 'type', 'domain') word
-  where contype in ('c', 'n') and not convalidated and coninhcount = 0
+  where contype in ('c', 'n') and not convalidated and coninhcount = 0 and :'request'::pg_catalog.jsonb ->> 'method' = 'Logical'
   union all
   -- Rows are written, and foreign keys checked, as the owner of their table.
   select pg_catalog.format('alter role %I bypassrls', rolname), pg_catalog.format('alter role %I nobypassrls', rolname)
