@@ -100,6 +100,8 @@ pub enum Feature {
     PoolerRole,
     /// The orchestrators elect only after the operator and after each other, and not while the standbys hear the primary.
     FallbackElections,
+    /// The keepalives are about as quick as an election by the operator.
+    QuickKeepalives,
 }
 
 impl Feature {
@@ -135,9 +137,11 @@ impl Feature {
             | Self::ExporterRequests
             | Self::PgctldCheck
             | Self::Keepalives => REVISION_6,
-            Self::DirectByDefault | Self::LongTransactions | Self::PoolerRole | Self::FallbackElections => {
-                REVISION_7
-            }
+            Self::DirectByDefault
+            | Self::LongTransactions
+            | Self::PoolerRole
+            | Self::FallbackElections
+            | Self::QuickKeepalives => REVISION_7,
         }
     }
 

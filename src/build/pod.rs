@@ -46,8 +46,7 @@ pub fn add_keepalives(template: &mut PodTemplateSpec, settings: &PodSettings) {
             value: value.to_string(),
         };
         let context = template.spec.get_or_insert_default().security_context.get_or_insert_default();
-        // The gateways must hear of the operator's election, which is quicker than that of the orchestrators.
-        let (time, interval) = if settings.has(Feature::FallbackElections) { (2, 1) } else { (10, 5) };
+        let (time, interval) = if settings.has(Feature::QuickKeepalives) { (2, 1) } else { (10, 5) };
         context.sysctls = Some([("time", time), ("intvl", interval), ("probes", 4)].map(sysctl).into());
     }
 }
