@@ -200,8 +200,9 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
         let has_helped = shard.roles.members.get(pod).is_some_and(PoolerState::is_up_to_date);
         now.since(*at) < if has_helped { LOST_AFTER } else { RESTART_AGAIN }
     });
-    let confirmed = losses.beyond_rewind(shard).filter(|_| shard.may_recreate).map(|pod| pod.uid.clone());
-    losses.unmended = losses.beyond_rewind(shard).filter(|_| !shard.may_recreate).map(|pod| pod.name.clone());
+    let lost = losses.beyond_rewind(shard);
+    let confirmed = lost.filter(|_| shard.may_recreate).map(|pod| pod.uid.clone());
+    losses.unmended = lost.filter(|_| !shard.may_recreate).map(|pod| pod.name.clone());
     let known = losses.candidate.take();
     losses.candidate = match confirmed {
         Some(uid) => {

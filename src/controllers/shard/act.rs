@@ -32,6 +32,8 @@ use crate::topology::{Access, HandoverOrder, Id};
 
 /// Time for which a handover still waits for its checkpoint once the pod of the primary terminates.
 const HURRIED_CHECKPOINT: Duration = Duration::from_secs(8);
+/// Grace period of a deadlocked pod, in seconds. Its pooler cannot shut down, and would use up the usual minute.
+const DEADLOCKED_GRACE: u32 = 3;
 
 /// The results of a pass, for the status.
 pub struct Done {
@@ -131,6 +133,11 @@ async fn attempt(
     outcome == Outcome::Done
 }
 
+/// Limits a deletion to the pod with this uid.
+fn only(uid: &str) -> DeleteParams {
+    DeleteParams::default().preconditions(Preconditions { uid: Some(uid.to_owned()), resource_version: None })
+}
+
 struct Actor<'a> {
     shard: &'a MultiShard,
     cx: &'a Arc<Context>,
@@ -213,6 +220,11 @@ impl Actor<'_> {
             }
             let whose = if cause.deposes() { " of the primary" } else { "" };
             self.tell(pod, reason, format!("{verb} pod {pod}{whose}: {cause}")).await;
+            if *cause == Cause::Deadlocked
+                && let Err(error) = self.pods().delete(pod, &only(uid).grace_period(DEADLOCKED_GRACE)).await
+            {
+                tracing::debug!(%error, pod, "a deadlocked pod keeps its grace period");
+            }
         }
         Ok(has_ended)
     }
@@ -373,9 +385,7 @@ impl Actor<'_> {
 
     /// Deletes the pod with this uid. Returns true if it terminates because of this call.
     async fn delete(&self, pod: &str, uid: &str) -> Result<bool, Trouble> {
-        let preconditions = Preconditions { uid: Some(uid.to_owned()), resource_version: None };
-        let only = DeleteParams { preconditions: Some(preconditions), ..DeleteParams::default() };
-        terminates(pod, self.pods().delete(pod, &only).await.map(drop))
+        terminates(pod, self.pods().delete(pod, &only(uid)).await.map(drop))
     }
 
     fn pods(&self) -> Api<Pod> {
