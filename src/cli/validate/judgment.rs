@@ -293,6 +293,10 @@ pub fn report_of(kind: Kind, new: &Value, old: Option<&Value>) -> Result<Report,
 struct OnlyTime;
 
 impl Lookup for OnlyTime {
+    fn is_offline(&self) -> bool {
+        true
+    }
+
     fn now(&self) -> Known<Timestamp> {
         Known::Yes(time_of_day())
     }

@@ -107,6 +107,11 @@ pub trait Lookup: Send + Sync + 'static {
         Known::NotYet
     }
 
+    /// True if only files are judged, which do not tell how far the operator has got.
+    fn is_offline(&self) -> bool {
+        false
+    }
+
     /// The existing children of a cluster, both managed and standalone.
     fn children(&self, namespace: &str, cluster: &str) -> Known<Children> {
         let _ = (namespace, cluster);

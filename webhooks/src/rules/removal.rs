@@ -68,15 +68,16 @@ fn protected_parts(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 /// Refuses a `Delete` that could overtake a `Retain`. The operator sees only the newest spec, so it would delete the
 /// volumes of a part whose removal was announced with them kept.
 fn kept_volumes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    // The first spec has removed nothing, and a manifest from a file has no generation.
+    // The first spec has removed nothing.
     let Some(old) = cx.old.as_ref().filter(|old| old.cluster.metadata.generation > Some(1)) else { return };
     if retention(old.spec()).deleted() == Retention::Retain
         && retention(cx.new.spec()).deleted() == Retention::Delete
+        && !cx.lookup.is_offline()
         && !has_settled(old.cluster, cx.new.identity(), cx.lookup)
     {
         let policy = SPEC.field("persistentVolumeClaimRetentionPolicy");
         let path = policy.field("whenDeleted");
-        let message = "cannot become Delete until the operator has passed earlier updates on, which may keep volumes; try again shortly, or check the cluster's conditions";
+        let message = "cannot become Delete until the operator has passed earlier updates on, which may keep volumes; try again shortly, or first resume a paused or stalled cluster with Retain";
         report.error(&path, Reason::Forbidden, "Delete", message);
     }
 }
@@ -111,7 +112,7 @@ fn has_settled(cluster: &MultigresCluster, (namespace, name): (&str, &str), look
         .filter_map(|shard| shard.metadata.name.as_ref())
         .any(|shard| unsettled.contains(shard));
     each_child(cluster, &mut |kind, child| {
-        waits |= kind == ChildKind::MultiShard && unsettled.contains(child)
+        waits |= kind == ChildKind::MultiShard && unsettled.contains(child);
     });
     let mut etcds = own.topo_server.iter().chain(&own.cell_topo_servers);
     !waits && etcds.all(|etcd| retains(etcd.spec.persistent_volume_claim_retention_policy))
