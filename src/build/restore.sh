@@ -97,7 +97,7 @@ unread() {
             last=$(printf '%08X%08X%08X' "$timeline" "0x${at%/*}" "$((0x${at#*/} >> 24))")
             # Names begin with the timeline. PostgreSQL finds no timeline after one whose history file is missing.
             expr "$newest" \<= "$last" >/dev/null ||
-                echo "WAL is missing from $at on, although there is a later segment, $newest"
+                echo "WAL is missing from $at on, although there is a later segment, ${newest%+}"
         )
     fi
 }
@@ -107,9 +107,9 @@ replay() {
     if [ "$(cat "$STATE/fetched" 2>/dev/null)" != "$*" ]; then
         rm -f "$STATE/fetched" "$SERVER_LOG"
         fetch "$@"
-        # The source continues to archive. The replay must reach at least the segment that is the newest now, and the end of
-        # each backup, whose WAL may have been deleted with it.
-        pgbackrest --log-level-console=off info | sed -n 's|^ *wal archive min/max .*/||p; s|^ *wal start/stop: .*/ ||p' |
+        # The source continues to archive. The replay must reach at least the segment that is the newest now. It must get past
+        # the last one of each backup, which is marked with a +, and may have been deleted with that backup.
+        pgbackrest --log-level-console=off info | sed -n 's|^ *wal archive min/max .*/||p; s|^ *wal start/stop: .*/ \(.*\)|\1+|p' |
             sort | tail -n 1 >"$STATE/newest"
         line "$*" >"$STATE/fetched"
     fi

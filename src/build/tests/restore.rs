@@ -187,12 +187,12 @@ fn a_restore_passes_over_a_backup_only_if_it_is_known_to_be_missing() {
         {"label":"2F_3I","lsn":{},"prior":"2F","type":"incr"}]"#;
     let without_second = "case $* in */2F/*) ;; *) echo . ;; esac";
     for (target, manifests, stop, asked, words) in [
-        ("--type=default", "echo .", 4, "--type=default restore", "backup "),
-        ("--type=default", without_second, 4, "--set=1F ", "backup "),
-        ("--type=name", without_second, 4, "--set=1F ", "backup "),
-        ("--type=default", without_second, 5, "--set=1F ", "restore the backup: WAL is missing"),
-        ("--type=default", "true", 4, "", "restore the backup: all backups are missing"),
-        ("--type=default", "exit 39", 4, "", "restore the backup: the manifest of backup 1F"),
+        ("--type=default", "echo .", 3, "--type=default restore", "backup "),
+        ("--type=default", without_second, 3, "--set=1F ", "backup "),
+        ("--type=name", without_second, 3, "--set=1F ", "backup "),
+        ("--type=default", without_second, 4, "--set=1F ", "restore the backup: WAL is missing"),
+        ("--type=default", "true", 3, "", "restore the backup: all backups are missing"),
+        ("--type=default", "exit 39", 3, "", "restore the backup: the manifest of backup 1F"),
     ] {
         let wal = "00000001000000000000000";
         let info = format!("wal archive min/max (17): {wal}1/{wal}4\nwal start/stop: {wal}3 / {wal}{stop}\n");
