@@ -199,7 +199,14 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
         match survey {
             Ok(Ok(survey)) => {
                 let found = Found::new(survey, occasion, clock.moment());
-                backups.known(&uid, |known| known.repository.end(found));
+                backups.known(&uid, |known| {
+                    // A backup that has ended meanwhile may have removed others.
+                    if found.survey.lost().is_none()
+                        || found.occasion.changes == known.repository.occasion.changes
+                    {
+                        known.repository.end(found);
+                    }
+                });
                 drop(running);
                 waker.wake(reference);
             }
