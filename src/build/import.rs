@@ -34,9 +34,11 @@ macro_rules! sql_files {
 /// Names and contents of the script's SQL. Each is a variable of its own.
 const SQL: &[(&str, &str)] = sql_files![
     "advance_sequences",
+    "applying",
     "cause",
     "check",
     "clear",
+    "copied",
     "create_extensions",
     "definitions",
     "differences",

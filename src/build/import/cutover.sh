@@ -29,6 +29,7 @@ approach() {
         measure_lag
         note "\"lagBytes\": $lag, \"retainedBytes\": $retained" 'The copy has yet to catch up.'
         [ -n "$least" ] && [ "$lag" -ge "$least" ] || least=$lag since=$(date +%s)
+        [ -z "$(line "$SQL_APPLYING" | at_target --set=since="$since")" ] || since=$(date +%s)
         [ $(($(date +%s) - since)) -lt "$PATIENCE" ] || refuse "the copy has come no closer to its source for $PATIENCE s$(cause)"
     done
     note '"lagBytes": 0'

@@ -90,7 +90,7 @@ HEALTH
     [ "$errors" -le "$known_errors" ] || problem='The subscription fails'
     [ -z "$problem" ] || [ "$errors" = 0 ] || problem=$problem$(cause)
     [ "$is_blocked" = f ] || problem='The copy waits for a long transaction in the source'
-    [ "$waiting" = 0 ] || position=$waiting
+    [ "$waiting" = 0 ] || position=$waiting+$(line "$SQL_COPIED" | at_target --set=since="$earliest")
     known_errors=$errors
     note_progress "$position" "$problem" ", \"lagBytes\": $lag, \"retainedBytes\": $retained"
 }
@@ -210,7 +210,7 @@ abandon() {
 # Releases the source of a database that is being deleted, and whose pods may be gone. A copy that has taken over may live on
 # in its volumes, so its source stays fenced.
 forsake() {
-    TARGET="$TARGET connect_timeout=3"
+    TARGET="$TARGET connect_timeout=3" commit=local
     stage=$(recorded stage) && slot=$(recorded slot) || stage='' slot=$LAST_SLOT
     [ -n "$slot" ] || return 0
     [ -z "$stage" ] || unsubscribe || true

@@ -90,7 +90,7 @@ TARGET="host=$TARGET_HOSTS target_session_attrs=primary dbname=$DATABASE $TIMEOU
 # Runs a command with the password and the settings of the target's superuser.
 in_target() {
     PGPASSWORD=$(tr -d '\r\n' <"$POSTGRES_PASSWORD_FILE") \
-    PGOPTIONS="$PGOPTIONS $OPTIONS -c synchronous_commit=on -c log_statement=none -c client_min_messages=warning" "$@"
+    PGOPTIONS="$PGOPTIONS $OPTIONS -c synchronous_commit=${commit:-on} -c log_statement=none -c client_min_messages=warning" "$@"
 }
 
 at_target() {

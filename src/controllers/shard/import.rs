@@ -40,10 +40,10 @@ pub fn is_unfinished(status: Option<&ImportStatus>) -> bool {
     status.is_some_and(|status| !status.step.is_final())
 }
 
-/// Name of a shard that follows this one through a replication slot.
+/// Name of a shard that follows this one through a replication slot. One that has failed can still recover.
 pub fn importer(source: &MultiShard, cx: &Context) -> Option<String> {
     let follows = |other: &MultiShard| {
-        recorded(other).is_some_and(|status| status.slot.is_some() && status.step != ImportStep::Failed)
+        recorded(other).is_some_and(|status| status.slot.is_some())
             && other.spec.import_from.as_deref().is_some_and(|from| is_source(source, other, from))
     };
     cx.stores.shards.find(follows).map(|other| other.name_any())

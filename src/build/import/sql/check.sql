@@ -20,7 +20,7 @@ named (problem, remedy, name) as (
   union all
   select 'Policies name the roles', 'add them to roles', rolname::pg_catalog.text from pg_catalog.pg_roles, target
   where rolname <> all (roles || pg_catalog.string_to_array(:'roles', ','))
-    and rolname !~ '^pg_catalog.multigres_(owner|read_write|read_only)$' and not :keeps_rights
+    and rolname not in ('multigres_owner', 'multigres_read_write', 'multigres_read_only') and not :keeps_rights
     and exists (select from pg_catalog.pg_policy join relations on relations.oid = polrelid where pg_roles.oid = any (polroles))
   union all
   select 'Only a superuser can create the event triggers', 'add them to importFrom.exclude.eventTriggers',
@@ -43,7 +43,7 @@ named (problem, remedy, name) as (
   union all
   select pg_catalog.format('At most %s are copied at the cutover, and changes cannot be replicated for',
     pg_catalog.pg_size_pretty(:most_bytes::pg_catalog.int8)),
-    'make them logged tables with a plain primary key as replica identity, shrink them, or use the method Dump',
+    'make them logged tables with a plain primary key as replica identity, shrink or exclude them, or use the method Dump',
       pg_catalog.format('%s (%s)', name, reason)
   from unpublishable
   where pg_catalog.pg_relation_size(oid) > 0 and (select pg_catalog.sum(pg_catalog.pg_table_size(oid))

@@ -9,6 +9,10 @@ with named (what, name) as (
   union select 'Invalid indexes that are not copied', indexrelid::pg_catalog.regclass::pg_catalog.text
     from (:relations) it join pg_catalog.pg_index on indrelid = it.oid where not indisvalid and relkind <> 'p'
   union select 'Settings that are not copied', name from (:settings) it where role = '' and not :keeps_rights
+  union select 'Settings that are not copied', pg_catalog.split_part(entry, '=', 1)
+    from pg_catalog.pg_db_role_setting join pg_catalog.pg_database on oid = setdatabase, pg_catalog.unnest(setconfig) entry
+    where :keeps_rights and datname = pg_catalog.current_database() and setrole = datdba
+      and pg_catalog.pg_get_userbyid(datdba) = 'postgres' and entry <> 'default_transaction_read_only=off'
   union select 'Settings that are not copied', 'default_transaction_read_only' from pg_catalog.pg_db_role_setting
     join pg_catalog.pg_database on oid = setdatabase
     where datname = pg_catalog.current_database() and setrole = 0

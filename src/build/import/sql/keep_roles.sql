@@ -11,4 +11,6 @@ select pg_catalog.format('grant %I to %I%s', parent, name, ' with '
   'inherit ' || pg_catalog.bool_or(inherit_option), 'set ' || pg_catalog.bool_or(set_option)), ''))
 from pg_catalog.json_to_recordset(:'found'::pg_catalog.json -> 'roles') as it (name text, groups json),
   pg_catalog.json_to_recordset(groups) as (parent text, admin_option bool, inherit_option bool, set_option bool)
-where parent in (select rolname from pg_catalog.pg_roles where not rolsuper) group by parent, name \gexec
+where parent in (select rolname from pg_catalog.pg_roles where not rolsuper)
+  and (parent !~ '^pg_.*_server_' or not :'request'::pg_catalog.jsonb ? 'secretRef')
+group by parent, name \gexec

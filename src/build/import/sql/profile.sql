@@ -11,7 +11,7 @@ select pg_catalog.jsonb_build_object(
     where rank is not null order by rank),
   'keepsRights', keeps,
   'roles', array(select rolname from pg_catalog.pg_roles
-    where keeps and rolname !~ '^(pg_|pg_catalog.multigres_(import|pooler)$)'))
+    where keeps and rolname !~ '^(pg_|multigres_import$|multigres_pooler$)'))
 from pg_catalog.pg_database, cast(pg_catalog.pg_get_userbyid(datdba) = 'multigres_owner' or :'hosts' <> ''
   and :'roles' = '' as bool) keeps
 where datname = pg_catalog.current_database();
