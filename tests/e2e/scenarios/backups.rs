@@ -302,13 +302,18 @@ pub async fn throttled(
     Ok((throttle, running))
 }
 
-/// Kills the leading process of the operator.
-pub async fn kill_leader(exits: &Exits, report: &Report, node: &Node) -> anyhow::Result<()> {
+/// The pod of the operator that leads.
+pub async fn leading_pod(node: &Node) -> anyhow::Result<Pod> {
     let leases: Api<Lease> = Api::namespaced(node.client(), "multigres-system");
     let holder = leases.get("multigres-operator").await?.spec.and_then(|spec| spec.holder_identity);
     let holder = holder.context("nobody leads")?;
     let pod = holder.split('_').next().unwrap_or_default();
-    let pod = Api::<Pod>::namespaced(node.client(), "multigres-system").get(pod).await?;
+    Ok(Api::namespaced(node.client(), "multigres-system").get(pod).await?)
+}
+
+/// Kills the leading process of the operator.
+pub async fn kill_leader(exits: &Exits, report: &Report, node: &Node) -> anyhow::Result<()> {
+    let pod = leading_pod(node).await?;
     let process = exits.kill(node, &pod).await?;
     report.command(&format!("kill -9 {} # the operator that leads, {}", process.pid, pod.name_any()), "");
     Ok(())

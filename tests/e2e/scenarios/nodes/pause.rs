@@ -5,25 +5,38 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
 use kube::api::ListParams;
 use testbed::NodeFault;
 use tokio::time::{sleep, timeout};
 
-use super::faults::{worker_of, worker_of_primary};
+use super::faults::{make_primary, worker_of, worker_of_primary};
 use super::layouts;
 use crate::bench::{Bench, operator_is_scaled};
+use crate::cluster::patiently;
 use crate::history::Clients;
+use crate::scenarios::backups::leading_pod;
 use crate::soak;
 
 /// Longest time for which a node stays down. A pause of this length has not ended.
 const DOWN: Duration = Duration::from_mins(1);
 
 /// The primary's node dies under two clients of a gateway on another node. One opens new sessions, and one keeps its own.
+/// In every third round, the operator's leader dies with that node.
 pub async fn the_pause_is_measured(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, _) = layouts::one_cell(bench).await?;
-    for _ in 0..soak::rounds(3) {
+    for round in 1..=soak::rounds(3) {
+        let seen = cluster.settled().await?;
+        let leader = patiently(|| leading_pod(&bench.node)).await?;
+        let (leader, leader_dies) = (worker_of(&bench.node, &leader).ok(), round % 3 == 0);
+        let fitting =
+            seen.pods.iter().filter(|pod| (worker_of(&bench.node, pod).ok() == leader) == leader_dies);
+        if let Some(pod) = fitting.map(ResourceExt::name_any).min_by_key(|pod| seen.primary() != Some(pod)) {
+            make_primary(&cluster, &pod).await?;
+        }
         cluster.settled().await?;
         let victim = worker_of_primary(&bench.node, &cluster).await?;
+        bench.report.note(&format!("the operator's leader dies too: {}", leader == Some(victim)));
         let gateways = ListParams::default().labels("multigres.com/component=multigateway");
         let gateways = cluster.api::<Pod>().list(&gateways).await?;
         let spared = |pod: &Pod| {
