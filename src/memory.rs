@@ -206,9 +206,14 @@ mod tests {
         assert_eq!((names.remove("c"), counts.get("c")), (Some("object c".to_owned()), Some(1)));
     }
 
-    /// Files that may use other locks: they guard a map that follows a watch, or nothing that outlives a call.
-    const OTHERS: [&str; 4] =
-        ["src/memory.rs", "src/observe.rs", "src/observe/cluster_index.rs", "src/observe/classes.rs"];
+    /// Files that may use other locks: they guard a map that follows a watch, entries that expire, or nothing that outlives a call.
+    const OTHERS: [&str; 5] = [
+        "src/events.rs",
+        "src/memory.rs",
+        "src/observe.rs",
+        "src/observe/cluster_index.rs",
+        "src/observe/classes.rs",
+    ];
 
     #[test]
     fn shared_state_about_objects_is_always_a_per_object() {
