@@ -108,7 +108,7 @@ pub enum EventReason {
     BackupStale,
     /// PostgreSQL cannot archive its WAL, so its volume fills up.
     ArchiveFailing,
-    /// WAL is missing in the archive, so a backup is taken.
+    /// WAL or a backup is missing in the repository, so a backup is taken.
     ArchiveGap,
     /// The retention removed backups.
     BackupsExpired,

@@ -161,7 +161,7 @@ pub enum Reason {
     BackupVolumeFilling,
     /// The repository has not been checked since the shard got its primary.
     CheckingRepository,
-    /// The newest commits cannot be restored, because WAL is missing in the archive. The operator takes a backup at once.
+    /// WAL or a backup is missing in the repository. The operator takes a backup at once.
     ArchiveGap,
     /// The repository is lost or was emptied. Bring it back, or start a new one with `kubectl multigres backup
     /// --new-repository`.

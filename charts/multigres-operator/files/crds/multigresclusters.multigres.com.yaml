@@ -2265,6 +2265,29 @@ spec:
                                   minLength: 1
                                   nullable: true
                                   type: string
+                                exclude:
+                                  description: Objects of the source that are not copied, such as those of a hosting platform.
+                                  nullable: true
+                                  properties:
+                                    eventTriggers:
+                                      description: Names of event triggers.
+                                      items:
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    extensions:
+                                      description: Names of extensions.
+                                      items:
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    schemas:
+                                      description: Names of schemas. The extensions in them are left out too.
+                                      items:
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                  type: object
                                 method:
                                   description: "`Dump` copies the source once, and only reads it. `Logical` follows the source until `cutover`. Default: `Dump`."
                                   enum:
@@ -2284,6 +2307,15 @@ spec:
                                   required:
                                   - name
                                   type: object
+                                verify:
+                                  description: |-
+                                    How the rows of the copy are compared with the source. `Counts` is faster, but misses changed values.
+                                    Default: `Checksums`.
+                                  enum:
+                                  - Checksums
+                                  - Counts
+                                  nullable: true
+                                  type: string
                               type: object
                             initdb:
                               description: Encoding and locale. Cannot be changed once there is data. A restored database has those of its backup.
@@ -6690,6 +6722,11 @@ spec:
                           format: int64
                           nullable: true
                           type: integer
+                        differences:
+                          description: The intended differences between the copy and its source.
+                          items:
+                            type: string
+                          type: array
                         lagBytes:
                           description: WAL of the source that the copy has yet to apply, in bytes.
                           format: int64
@@ -6698,6 +6735,11 @@ spec:
                         message:
                           description: The current work, or the action that a person must take.
                           type: string
+                        retainedBytes:
+                          description: WAL that the slot keeps in the source, in bytes.
+                          format: int64
+                          nullable: true
+                          type: integer
                         slot:
                           description: The replication slot and the publication in the source, while they may exist.
                           nullable: true
