@@ -76,7 +76,8 @@ pub async fn a_restarted_primary_shows_no_lone_commit(bench: &mut Bench) -> anyh
     trial.run(&[Down(First), Down(Second)]).await?;
     trial.shell(Primary, ONE_CRASHES, "").await?;
     trial.shell(Primary, KEPT_OUT, "").await?;
-    trial.run(&[Crash(Primary)]).await?;
+    // A pooler that has not connected since the last start would wait until the operator replaces its pod.
+    trial.run(&[Wait(Duration::from_secs(5)), Crash(Primary)]).await?;
     trial.shell(Primary, KEPT_OUT, "").await?;
     trial.end_after(&[Wait(Duration::from_secs(3)), Down(Primary), Up(First), Up(Second), Writes]).await
 }
