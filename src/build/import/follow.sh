@@ -210,7 +210,9 @@ abandon() {
 # Releases the source of a database that is being deleted, and whose pods may be gone. A copy that has taken over may live on
 # in its volumes, so its source stays fenced.
 forsake() {
-    TARGET="$TARGET connect_timeout=3" commit=local
+    TARGET="$TARGET connect_timeout=3"
+    # shellcheck disable=SC2034 # With this, `in_target` waits for no standby.
+    commit=local
     stage=$(recorded stage) && slot=$(recorded slot) || stage='' slot=$LAST_SLOT
     [ -n "$slot" ] || return 0
     [ -z "$stage" ] || unsubscribe || true

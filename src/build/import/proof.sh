@@ -14,7 +14,7 @@ contrast() {
 
 # Refuses if the file $1 has facts. $2 describes them, and $3 is the advice.
 must_be_empty() {
-    [ -f "$STATE/$1" ] && [ ! -s "$STATE/$1" ] ||
+    { [ -f "$STATE/$1" ] && [ ! -s "$STATE/$1" ]; } ||
         refuse "$2: $(sed 's/^\t*//; s/|[^|]*|[^|]*$//' "$STATE/$1" | LC_ALL=C sort -ru | head -n 10 | paste -s -d ,). $3"
 }
 
