@@ -33,13 +33,12 @@ fn after(steps: &str) -> Shard {
         if "bxl".contains(step) {
             let (start, stop) = (Position((at << 24) + 20), Position((at << 24) + 30));
             let ended = time(at, if step == 'x' { 40 } else { 50 });
-            let is_lost = step == 'l';
             survey.backups.push(StoredBackup {
                 timeline,
                 start,
                 stop,
                 ended,
-                is_lost,
+                is_lost: step == 'l',
                 ..StoredBackup::default()
             });
         }
