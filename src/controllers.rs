@@ -3,7 +3,6 @@
 mod child;
 mod cluster;
 mod context;
-mod cut_off;
 mod lost_topology;
 mod runtime;
 mod shard;

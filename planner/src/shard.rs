@@ -1,11 +1,10 @@
 //! The arbiter of a shard: [`decide`] gets one [`ShardState`] and one [`ShardMemory`], and returns at most one
 //! [`Action`].
 //!
-//! `election`, `recover`, `handover`, `astray`, `cohort`, `repair`, `password`, `rollout` and `backup` only propose actions. Each
+//! `election`, `recover`, `handover`, `repoint_standby`, `cohort`, `repair`, `password`, `rollout` and `backup` only propose actions. Each
 //! asks [`may_go`] before it proposes to disrupt an instance.
 
 mod action;
-mod astray;
 mod backup;
 mod cohort;
 mod decide;
@@ -13,14 +12,15 @@ mod election;
 mod handover;
 mod memory;
 mod password;
-mod proven;
 mod recover;
 mod rejoin;
 mod repair;
+mod repoint_standby;
 mod rollout;
 mod routes;
 mod safety;
 mod state;
+mod steady_status;
 #[cfg(test)]
 mod tests;
 mod wait;

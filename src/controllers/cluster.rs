@@ -4,7 +4,7 @@ mod bring_up;
 mod cell_etcd;
 mod internal_tls;
 mod kept_parts;
-mod lead;
+mod leading_shard;
 #[cfg(test)]
 mod series;
 mod shared_gateways;
@@ -96,7 +96,7 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<O
     let mut children = resolve::children(&cluster);
     let bring_up_ends =
         if paused(&cluster) { None } else { bring_up::limit_to_one_cell(&cluster, &cx, &mut children).await };
-    lead::keep(&cx, &mut children.shards);
+    leading_shard::keep(&cx, &mut children.shards);
     let kept = kept_parts::keep(&cluster, &cx.stores, &mut children);
     let changes = window::hold(&cluster, &cx, &mut children);
     let unsecured = volumes::defer_delete(&cx, &mut children.shards).await;

@@ -1,5 +1,7 @@
 //! The children without volumes: the admin, the orchestrators and the cells.
 
+mod stuck_orchestrator;
+
 use std::sync::Arc;
 
 use kube::runtime::reflector::ObjectRef;
@@ -12,8 +14,8 @@ use super::child::{
     Child, Pass, Report, StatusParts, TopologyRecord, own_fields, roots, startup_secrets, topology,
 };
 use super::context::Context;
+use super::lost_topology;
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
-use super::{cut_off, lost_topology};
 use crate::build::{Build, Manifest, renewed};
 use crate::observe::ObjectKey;
 use crate::status::{Requirement, Survey, Trouble};
@@ -52,7 +54,7 @@ impl Child for MultiOrch {
             }
         }
         pass.apply(self, cx).await;
-        pass.result.troubles.extend(cut_off::replace(self, cx).await.err());
+        pass.result.troubles.extend(stuck_orchestrator::replace(self, cx).await.err());
         let no_databases = self.spec.databases.is_empty().then(|| Requirement {
             met: Truth::Unknown,
             reason: Reason::NoDatabases,

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{
-    Action, Activity, Answer, BackupWait, Departure, ShardMemory, ShardState, Wait, astray, backup, cohort,
-    election, handover, password, recover, repair, rollout,
+    Action, Activity, Answer, BackupWait, Departure, ShardMemory, ShardState, Wait, backup, cohort, election,
+    handover, password, recover, repair, repoint_standby, rollout,
 };
 use crate::roles::Roles;
 
@@ -78,7 +78,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
         handover::of_refusing(shard, memory),
         handover::of_terminating(shard, memory),
         cohort::propose(shard, memory),
-        astray::propose(shard, memory),
+        repoint_standby::propose(shard, memory),
         repair::propose(shard, memory),
         handover::to_later_timeline(shard, memory),
         password.clone().and_then(Result::ok),

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::mem;
 use std::time::Duration;
 
-use super::astray::Told;
 use super::election::Interregnum;
 use super::handover::Tenure;
-use super::proven::Proven;
 use super::recover::Faults;
 use super::repair::{self, Losses};
+use super::repoint_standby::Told;
 use super::safety::FRESH;
+use super::steady_status::Proven;
 use super::{Action, Outcome, Pool, ShardState, rejoin};
 use crate::Moment;
 

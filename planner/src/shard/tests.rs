@@ -5,13 +5,13 @@ mod backup_days;
 mod election;
 mod handover;
 mod precedence;
-mod proven;
 mod readers;
 mod recover;
 mod removal;
 mod repair;
 mod rollout;
 mod routes;
+mod steady_status;
 mod world;
 
 use std::cell::Cell;

@@ -18,7 +18,7 @@ use super::observe::Seen;
 use super::restore::{RestoreReport, while_paused};
 use super::superuser::{self, Review};
 use super::task::{Running, Task};
-use super::{extensions, failover, import, joined, objects, reserve, returns, routes, status};
+use super::{extensions, failover, gateway_connections, import, joined, objects, reserve, routes, status};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
@@ -78,7 +78,7 @@ pub async fn act(
     if let Some(action) = decision.action.as_ref().filter(|action| action.is_planned()) {
         has_acted = attempt(shard, cx, pass, seen, action).await;
     }
-    returns::announce(shard, cx, &seen.state.roles).await;
+    gateway_connections::announce(shard, cx, &seen.state.roles).await;
     reserve::keep_free(shard, cx, &seen.state).await;
     let (state, activity) = (&seen.state, if has_acted { Activity::Steps } else { decision.activity });
     let actor = Actor { shard, cx, state };

@@ -10,8 +10,8 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiOrch, READY, Truth, condition};
 
-use super::child::{Child, pods, topology};
-use super::context::Context;
+use crate::controllers::child::{Child, pods, topology};
+use crate::controllers::context::Context;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
