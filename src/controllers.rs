@@ -2,7 +2,7 @@
 
 mod child;
 mod cluster;
-mod context;
+mod engine;
 mod lost_topology;
 mod runtime;
 mod shard;
@@ -12,6 +12,6 @@ mod topo_server;
 pub use child::finalizer::{FINALIZER, IMPORT_FINALIZER};
 pub use child::objects::workload_kinds;
 pub(crate) use child::tenant::IDENTITY;
-pub use context::Context;
-pub use runtime::engine::{Caches, Dependencies, Engine};
+pub use engine::{Caches, Dependencies, Engine};
+pub use runtime::context::Context;
 pub use runtime::stores::Stores;

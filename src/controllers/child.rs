@@ -34,7 +34,7 @@ use serde::de::DeserializeOwned;
 use self::startup_secrets::memory::ReadSecrets;
 use self::tenant::InCluster;
 use self::topology::credentials::{CredentialSecrets, UserSecrets};
-use super::context::Context;
+use super::runtime::context::Context;
 use crate::build::{Build, Manifest};
 use crate::memory::{Memories, PerObject};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};

@@ -30,7 +30,7 @@ use serde_json::json;
 
 use super::child::objects::{Application, apply};
 use super::child::{finalizer, topology};
-use super::context::{Context, Error};
+use super::runtime::context::{Context, Error};
 use super::runtime::controller::Controlled;
 use super::runtime::intervals::{POLL_INTERVAL, RESYNC_INTERVAL, cache_poll};
 use super::runtime::reported::Reported;

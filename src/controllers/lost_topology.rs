@@ -8,7 +8,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiCell, MultiOrch, MultiShard};
 
 use super::child::topology;
-use super::context::Context;
+use super::runtime::context::Context;
 use crate::build::pooler_host;
 use crate::events::EventReason;
 use crate::status::Trouble;

@@ -3,16 +3,16 @@
 //! A controller is triggered by changes to its resource and to the objects that it creates, so edits are reverted
 //! at once.
 
+pub mod backoff;
+pub mod cache_tasks;
+pub mod context;
 pub mod controller;
-pub mod engine;
 pub mod intervals;
 pub mod reported;
 pub mod statuses;
 pub mod stores;
+pub mod wake;
 
-mod backoff;
-mod cache_tasks;
-mod wake;
 mod work_queue;
 
 use self::backoff::Backoffs;
@@ -27,5 +27,5 @@ pub struct Memory {
     pub backoffs: Backoffs,
     pub statuses: Statuses,
     /// Objects that wait for their reconciliation.
-    queue: PerObject<QueuedObject>,
+    pub queue: PerObject<QueuedObject>,
 }

@@ -34,7 +34,7 @@ use multigres_planner::shard::decide;
 pub use self::memory::Memory;
 use self::status::Findings;
 use super::child::{Child, Pass, Report, StatusParts, TopologyRecord, own_fields, topology};
-use super::context::Context;
+use super::runtime::context::Context;
 use crate::observe::Change;
 use crate::status::{Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite};

@@ -13,8 +13,8 @@ use multigres_planner::Reason;
 use super::child::{
     Child, Pass, Report, StatusParts, TopologyRecord, own_fields, roots, startup_secrets, topology,
 };
-use super::context::Context;
 use super::lost_topology;
+use super::runtime::context::Context;
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use crate::build::{Build, Manifest, renewed};
 use crate::observe::ObjectKey;

@@ -17,7 +17,7 @@ use multigres_planner::etcd::{Bootstrap, MemberAction, MemberChange, quorum};
 use self::observation::{EtcdObservation, MOST_MEMBERS, access, observe};
 use super::child::termination::terminates;
 use super::child::{Child, Pass, Report, StatusParts, own_fields, topology};
-use super::context::Context;
+use super::runtime::context::Context;
 use crate::build::{self, Build};
 use crate::client::evict;
 use crate::events::EventReason;

@@ -7,7 +7,7 @@ use multigres_certs::SecretData;
 use multigres_planner::Reason;
 
 use crate::apply::OwnerReference;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 

@@ -17,7 +17,7 @@ use serde_json::json;
 use super::{Child, roots, topology};
 use crate::api_error;
 use crate::apply::patch_params;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::status::Trouble;
 

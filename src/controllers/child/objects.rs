@@ -12,7 +12,7 @@ use super::volumes;
 use super::wanted::Wanted;
 use crate::apply::{Applied, ApplyError, Outcome, OwnerReference, Version, patch_params};
 use crate::build::Manifest;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;

@@ -18,7 +18,7 @@ use super::{Child, Report};
 use crate::api_error;
 use crate::build::{Manifest, job};
 use crate::cluster_domain;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::intervals::POLL_INTERVAL;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::obstacle::{self, Obstacle};

@@ -16,7 +16,7 @@ use super::volumes::retention::Holder;
 use super::wanted::Wanted;
 use super::{Child, Report, StatusParts, pods, startup_secrets};
 use crate::build::Manifest;
-use crate::controllers::context::{Context, Error};
+use crate::controllers::runtime::context::{Context, Error};
 use crate::controllers::runtime::controller::Controlled;
 use crate::controllers::runtime::intervals::cache_poll;
 use crate::events::EventReason;

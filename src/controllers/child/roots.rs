@@ -6,7 +6,7 @@ use multigres_crds::v1alpha1::TopologyReference;
 use multigres_planner::Reason;
 
 use super::{Child, finalizer, tenant, topology};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::status::Trouble;
 
 /// The rights of a child in its roots.

@@ -18,7 +18,7 @@ use super::objects::remove_owner;
 use crate::api_error;
 use crate::apply::{Applied, ApplyError, Cached, OwnerReference};
 use crate::build::{Manifest, direct};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 

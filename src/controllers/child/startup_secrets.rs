@@ -18,7 +18,7 @@ use multigres_planner::logins::secret_digest;
 
 use self::memory::{ReadSecrets, Reading};
 use super::{Child, Report, secrets, window};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::intervals::FAST_POLL_INTERVAL;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;

@@ -12,7 +12,7 @@ use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
 
 use crate::api_error;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::{ObjectKey, Objects};
 use crate::status::Trouble;
 use crate::topology::{Pods, Tenant};

@@ -11,7 +11,7 @@ use multigres_planner::Reason;
 
 use super::secrets;
 use super::tenant::{self, InCluster};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 use crate::topology::{Access, ClientCredentials, ComponentTls, Error};

@@ -24,7 +24,7 @@ use serde_json::json;
 use crate::api_error;
 use crate::apply::patch_params;
 use crate::build::{DATA, Manifest};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
 

@@ -15,7 +15,7 @@ use multigres_crds::resolve::{self, Children};
 use multigres_crds::v1alpha1::{MultiOrch, MultiShard, MultigresCluster, READY, Truth, condition};
 use multigres_planner::Reason;
 
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::stores::find;
 use crate::controllers::shard::restore;
 use crate::events::EventReason;

@@ -10,7 +10,7 @@ use multigres_crds::{address, labels, names, resolve};
 use multigres_planner::Reason;
 
 use crate::controllers::child::topology;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::controllers::stateless::registered_in;
 use crate::status::Trouble;
 use crate::topology::Error;

@@ -15,7 +15,7 @@ use multigres_planner::Reason;
 use crate::apply::OwnerReference;
 use crate::build::internal_tls as build;
 use crate::controllers::child::{Child, certificate_in_use, certificates, secrets, startup_secrets};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 

@@ -20,7 +20,7 @@ use multigres_webhooks::report::quote;
 
 use crate::api_error;
 use crate::controllers::child::topology;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use crate::events::EventReason;
 use crate::observe::Observed;

@@ -4,7 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::Resource;
 use multigres_crds::v1alpha1::{MultigresCluster, STALLED, condition};
 
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 
 /// Publishes an Event if the new conditions differ from the recorded ones.

@@ -6,7 +6,7 @@ use multigres_crds::v1alpha1::{MultiShard, MultigresCluster, Retention};
 use serde_json::{Value, json};
 
 use crate::controllers::child::volumes::retention::Holder;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 

@@ -21,7 +21,7 @@ use multigres_webhooks::knowledge::impact::{Severity, readable};
 
 use super::kept_parts;
 use crate::build::Environment;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::impact::{ImpactCalculator, adopt};
 
 /// Replaces the desired children by those that may be applied now, and returns the status of the changes.

@@ -21,9 +21,9 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{Instrument, Span};
 
+use super::context::{Context, Error};
 use super::stores::Waker;
 use super::work_queue::{Group, WorkQueue};
-use crate::controllers::context::{Context, Error};
 use crate::logging::RECONCILIATIONS;
 use crate::memory::PerObject;
 use crate::observe::{ClusterIndex, ObjectKey};

@@ -22,8 +22,8 @@ use super::{extensions, failover, gateway_connections, import, joined, objects, 
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
-use crate::controllers::context::Context;
 use crate::controllers::lost_topology;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::metrics::RepairKind;
 use crate::observe::ObjectKey;

@@ -28,7 +28,7 @@ use self::report::{announce, recorded, report};
 use self::schedules::follow;
 use self::tasks::{Order, TaskContext};
 use crate::controllers::child::topology;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::topology::{Access, Expiry, Id, Roles, StoredBackup};
 
 pub use self::archive::check as check_archive;

@@ -10,7 +10,7 @@ use crate::apply::{Outcome, OwnerReference};
 use crate::build::{direct, pgbackrest, secrets as manifests};
 use crate::controllers::child::certificates::{check_clock, data, interval};
 use crate::controllers::child::secrets;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 

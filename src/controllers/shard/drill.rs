@@ -15,7 +15,7 @@ use multigres_planner::Reason;
 use super::job_message;
 use crate::build::{Manifest, restore};
 use crate::controllers::child::wanted::{Wanted, missing};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::{JobRun, ObjectKey};
 use crate::status::Trouble;

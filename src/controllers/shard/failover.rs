@@ -14,7 +14,7 @@ use super::routes::PrimaryService;
 use super::task::{Running, Task};
 use crate::build::ports::POOLER_GRPC;
 use crate::controllers::child::topology;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::metrics::ShardFacts;
 use crate::observe::ObjectKey;

@@ -12,7 +12,7 @@ use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::Roles;
 
 use crate::controllers::child::topology;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 
 /// Number of passes in which the gateways are told about a loss. One whose member of etcd has died with the same node hears

@@ -25,7 +25,7 @@ use crate::controllers::child::objects::apply;
 use crate::controllers::child::pods::{self, JOB_NAME};
 use crate::controllers::child::topology;
 use crate::controllers::child::wanted::Wanted;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;

@@ -8,7 +8,7 @@ use kube::api::{Api, ListParams};
 
 use crate::api_error;
 use crate::controllers::child::pods::JOB_NAME;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 
 /// Reasons of a waiting container that need no action.
 const PASSING: [&str; 2] = ["ContainerCreating", "PodInitializing"];

@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use crate::build::pooler_role::MARK;
 use crate::controllers::child::topology;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::topology::Id;
 

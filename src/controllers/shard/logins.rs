@@ -30,7 +30,7 @@ use super::superuser::revert_manual_change;
 use crate::apply::OwnerReference;
 use crate::build::secrets::{monitor, role_connection};
 use crate::controllers::child::{secrets, topology};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;

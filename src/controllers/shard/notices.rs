@@ -9,7 +9,7 @@ use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
 
 use crate::controllers::child::topology;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::status::ConditionState;
 use crate::topology::Roles;
 

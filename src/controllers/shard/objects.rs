@@ -13,7 +13,7 @@ use crate::build::{bucket_mark, disruption_budget, first_copy};
 use crate::controllers::child::objects::apply as apply_all;
 use crate::controllers::child::wanted::Wanted;
 use crate::controllers::child::{Pass, tenant, volumes};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 
 /// Applies the Secrets that pods need, the workloads, and the Jobs of imports, restores and drills.

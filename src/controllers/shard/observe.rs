@@ -19,7 +19,7 @@ use super::task::Task;
 use super::{backups, import};
 use crate::build::Manifest;
 use crate::controllers::child::{certificate_in_use, topology, volumes, window};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::topology::Roles;
 

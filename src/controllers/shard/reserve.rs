@@ -8,7 +8,7 @@ use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::shard::ShardState;
 
 use crate::controllers::child::topology;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 
 const INTERVAL: Duration = Duration::from_secs(15);

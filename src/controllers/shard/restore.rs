@@ -16,7 +16,7 @@ use crate::build::job::REQUEST;
 use crate::build::repository::Repository;
 use crate::build::restore;
 use crate::controllers::child::wanted::{Wanted, missing};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::{JobRun, ObjectKey, Observed};
 use crate::status::{ConditionState, Trouble};

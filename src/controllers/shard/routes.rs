@@ -21,7 +21,7 @@ use crate::apply::ApplyError;
 use crate::build::routes::{self, NO_POD};
 use crate::controllers::child::topology;
 use crate::controllers::child::wanted::Wanted;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
 use crate::topology::{DirectClients, Roles};

@@ -8,7 +8,7 @@ use multigres_crds::{labels, names};
 use crate::controllers::child::objects::remove_owner;
 use crate::controllers::child::secrets::other_shards;
 use crate::controllers::child::wanted::Wanted;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 
 /// Leaves the ConfigMap with the shard map to its owner until the next leading shard takes it. Pods of applications

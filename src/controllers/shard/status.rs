@@ -18,7 +18,7 @@ use super::observe::Seen;
 use super::{backups, import, notices};
 use crate::build::Manifest;
 use crate::controllers::child::{Report, StatusParts, startup_secrets, volumes};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::intervals::{POLL_INTERVAL, fast_poll};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
 use crate::topology::Roles;

@@ -22,7 +22,7 @@ use crate::api_error;
 use crate::apply::{ApplyError, OwnerReference, patch_params, post_params};
 use crate::build::{Manifest, Ownership, secrets};
 use crate::controllers::child::secrets::{publish, random_password, unreadable};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::Observed;
 use crate::status::Trouble;

@@ -5,7 +5,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 
 use super::memory::Remembered;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::stores::Waker;
 use crate::memory::PerObject;
 

@@ -11,7 +11,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiOrch, READY, Truth, condition};
 
 use crate::controllers::child::{Child, pods, topology};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;

@@ -9,7 +9,7 @@ use multigres_planner::etcd::{self, EtcdMember, MemberPlan, MemberPod, Peer, Pod
 
 use crate::build;
 use crate::controllers::child::{pods, topology};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 use crate::topology::{Access, EtcdState};

@@ -11,7 +11,7 @@ use multigres_planner::etcd::{MemberAction, MemberChange, MemberPlan, MemberStep
 
 use super::observation::EtcdObservation;
 use crate::controllers::child::Report;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use crate::status::Trouble;
 

@@ -15,7 +15,7 @@ use multigres_planner::Reason;
 use super::detach::detach;
 use crate::api_error;
 use crate::controllers::child::objects::remove_owner;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 

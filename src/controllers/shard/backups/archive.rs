@@ -7,7 +7,7 @@ use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::{Moment, Reason};
 
 use super::{access, pooler, recorded};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::topology::{Archiver, Roles};
 
 /// Interval of the checks.

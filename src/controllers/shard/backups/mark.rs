@@ -9,7 +9,7 @@ use multigres_planner::{Moment, Reason};
 use super::tasks::TaskContext;
 use super::{recorded, task_context};
 use crate::controllers::child::roots;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::status::Trouble;
 use crate::topology::{Error, Roles};

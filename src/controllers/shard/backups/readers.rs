@@ -6,7 +6,7 @@ use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, RestoreRepository};
 
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::controllers::shard::restore::source_names;
 use crate::observe::{JobRun, ObjectKey};
 

@@ -17,7 +17,7 @@ use serde_json::json;
 use crate::api_error;
 use crate::client::timed_out;
 use crate::clock::Clock;
-use crate::controllers::context::{Context, Error, STATUS_MANAGER};
+use crate::controllers::runtime::context::{Context, Error, STATUS_MANAGER};
 use crate::controllers::runtime::controller::Controlled;
 use crate::controllers::runtime::statuses::printable;
 use crate::controllers::runtime::stores::Stores;

@@ -15,7 +15,7 @@ use multigres_planner::shard::BackupRequest;
 
 use super::schedules::{schedules, time};
 use super::{is_moving, stranger};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::controllers::shard::drill;
 use crate::events::EventReason;
 use crate::metrics::ShardGauges;

@@ -13,7 +13,7 @@ use multigres_planner::shard::{BackupTask, ShardState};
 use tokio::time::timeout;
 
 use super::{access, is_moving, pooler, schedules};
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::topology::{Roles, SurveyOrder};
 
 /// Interval of the surveys.

@@ -19,7 +19,7 @@ use multigres_planner::backup::{due, next, obsolete};
 use super::records::{Records, in_words, is_about, key, of_database, place};
 use crate::api_error;
 use crate::apply::post_params;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::status::backups::record::{overtaken, serves_next_run};
 
 /// The valid schedules, parsed. Admission refuses invalid ones.

@@ -7,7 +7,7 @@ use multigres_crds::v1alpha1::{MultiShard, PoolType};
 use multigres_planner::shard::{Outdated, Pod, Pool};
 
 use crate::build::Manifest;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::{Instance, ObjectKey, Observed};
 
 /// The pools and pods of a shard.

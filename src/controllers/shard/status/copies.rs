@@ -11,7 +11,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{CopyProgress, MultiShard};
 use tokio::time::timeout;
 
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::controllers::shard::job_message;
 use crate::controllers::shard::observe::pods;
 use crate::observe::COPY_DATA;

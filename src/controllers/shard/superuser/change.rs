@@ -20,7 +20,7 @@ use multigres_planner::logins::{is_verifier_of, pooler_password, set_password};
 use multigres_planner::shard::Wait;
 
 use crate::controllers::child::topology;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::status::Trouble;
 

@@ -16,7 +16,7 @@ use crate::api_error;
 use crate::build::{Build, Manifest};
 use crate::controllers::child::secrets::{may_exist, other_shards, read, secrets_digest};
 use crate::controllers::child::volumes;
-use crate::controllers::context::Context;
+use crate::controllers::runtime::context::Context;
 use crate::observe::Observed;
 use crate::status::Trouble;
 

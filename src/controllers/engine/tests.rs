@@ -30,7 +30,7 @@ const PATIENCE: Duration = Duration::from_mins(10);
 
 /// A cluster that uses every kind of object.
 fn cluster(name: &str) -> Value {
-    let text = include_str!("../../../../tests/samples/two-cells.yaml");
+    let text = include_str!("../../../tests/samples/two-cells.yaml");
     let mut cluster: Value = serde_saphyr::from_str(text).unwrap();
     cluster["metadata"] = json!({"name": name, "namespace": name});
     cluster["spec"]["cells"]["templates"].as_array_mut().unwrap().truncate(1);

@@ -11,7 +11,7 @@ use serde_json::json;
 use super::server::Server;
 use super::{PATIENCE, cluster, dependencies, eventually, run_engine};
 use crate::build::internal_tls;
-use crate::controllers::runtime::engine::*;
+use crate::controllers::engine::*;
 use crate::topology::Absent;
 
 const DAY: Duration = Duration::from_hours(24);

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::server::Server;
 use super::{dependencies, eventually, run_engine};
-use crate::controllers::runtime::engine::*;
+use crate::controllers::engine::*;
 use crate::topology::{Access, Error, PoolerState, Roles};
 
 const NAMESPACE: &str = "multigres";
@@ -81,8 +81,7 @@ impl Topology for Primaries {
 /// Creates or updates the shards of a database with a role, and with these table groups of the sharded sample.
 fn apply(server: &Server, groups: &[&str]) -> Vec<MultiShard> {
     let mut cluster: Value =
-        serde_saphyr::from_str(include_str!("../../../../../tests/samples/tablegroups-cluster.yaml"))
-            .unwrap();
+        serde_saphyr::from_str(include_str!("../../../../tests/samples/tablegroups-cluster.yaml")).unwrap();
     cluster["spec"]["databases"]["defaultDatabase"] = "production_db".into();
     let database = &mut cluster["spec"]["databases"]["templates"][0]["spec"];
     database["roles"] = json!([{"name": ROLE, "access": "owner"}]);

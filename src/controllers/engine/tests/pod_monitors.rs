@@ -5,7 +5,7 @@ use serde_json::json;
 use super::server::Server;
 use super::{cluster, dependencies, eventually, run_engine};
 use crate::build::POD_MONITOR;
-use crate::controllers::runtime::engine::*;
+use crate::controllers::engine::*;
 use crate::observe::ObjectKey;
 use crate::topology::Absent;
 

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::server::Server;
 use super::{cluster, dependencies, eventually, run_engine};
-use crate::controllers::runtime::engine::*;
+use crate::controllers::engine::*;
 use crate::topology::{Access, Error, RecordWrite, Roles};
 
 /// A topology whose root is foreign until it is handed over.

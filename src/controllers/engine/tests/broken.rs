@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::server::Server;
 use super::{cluster, dependencies, eventually, run_engine};
-use crate::controllers::runtime::engine::*;
+use crate::controllers::engine::*;
 use crate::topology::{Absent, Access, Roles};
 
 const MINUTE: Duration = Duration::from_mins(1);

@@ -11,15 +11,15 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
-use super::runtime::intervals::{RESYNC_INTERVAL, retry};
-use super::runtime::statuses::printable;
-use super::runtime::stores::Stores;
-use super::{child, cluster, runtime, shard};
+use super::intervals::{RESYNC_INTERVAL, retry};
+use super::statuses::printable;
+use super::stores::Stores;
 use crate::api_error;
 use crate::apply::{Applier, ApplyError, Outcome, OwnerReference};
 use crate::build::Environment;
 use crate::client::{ServerClock, timed_out};
 use crate::clock::Clock;
+use crate::controllers::{child, cluster, runtime, shard};
 use crate::election::Fence;
 use crate::events::Events;
 use crate::metrics::Metrics;
@@ -55,10 +55,10 @@ pub struct Context {
     pub events: Events,
     /// The metrics.
     pub metrics: Arc<Metrics>,
-    pub(super) runtime: runtime::Memory,
-    pub(super) clusters: cluster::Memory,
-    pub(super) children: child::Memory,
-    pub(super) shards: shard::Memory,
+    pub(crate) runtime: runtime::Memory,
+    pub(crate) clusters: cluster::Memory,
+    pub(crate) children: child::Memory,
+    pub(crate) shards: shard::Memory,
 }
 
 /// Field manager of status writes, separate from that of other writes.

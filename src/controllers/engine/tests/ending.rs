@@ -5,7 +5,7 @@ use tokio::time::{Instant, sleep};
 
 use super::server::Server;
 use super::{PATIENCE, cluster, dependencies, eventually, run_engine};
-use crate::controllers::runtime::engine::*;
+use crate::controllers::engine::*;
 use crate::topology::Absent;
 
 /// An engine with an API server that never answers.

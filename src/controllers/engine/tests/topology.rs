@@ -17,7 +17,7 @@ use super::{cluster, dependencies, eventually, run_engine};
 use crate::apply::MANAGER;
 use crate::build::secrets;
 use crate::controllers::child::finalizer::FINALIZER;
-use crate::controllers::runtime::engine::*;
+use crate::controllers::engine::*;
 use crate::topology::{Absent, Access, Error, EtcdState, PoolerId, PoolerState, Roles};
 
 /// Runs an engine until a condition holds.
