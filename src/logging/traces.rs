@@ -2,6 +2,7 @@
 
 use std::env;
 
+use multigres_crds::labels::OPERATOR;
 use opentelemetry::trace::TracerProvider as _;
 use opentelemetry_otlp::{ExporterBuildError, SpanExporter, WithExportConfig, WithTonicConfig};
 use opentelemetry_sdk::Resource;
@@ -11,7 +12,6 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 
 use super::LogLayer;
-use crate::install;
 
 /// Environment variables with the address of the collector. The first one that is set counts.
 const ENDPOINTS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"];
@@ -38,7 +38,7 @@ impl TraceExport {
         let resource = Resource::builder();
         let resource = match env::var_os(SERVICE_NAME) {
             Some(_) => resource,
-            None => resource.with_service_name(install::NAME),
+            None => resource.with_service_name(OPERATOR),
         };
         let provider = SdkTracerProvider::builder().with_resource(resource.build());
         Ok(Self(provider.with_batch_exporter(exporter).build()))
@@ -50,7 +50,7 @@ impl TraceExport {
             .with_target("multigres_operator", LevelFilter::INFO)
             .with_target(super::RECONCILIATIONS, LevelFilter::DEBUG)
             .with_target("multigres_webhooks", LevelFilter::DEBUG);
-        tracing_opentelemetry::layer().with_tracer(self.0.tracer(install::NAME)).with_filter(spans).boxed()
+        tracing_opentelemetry::layer().with_tracer(self.0.tracer(OPERATOR)).with_filter(spans).boxed()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::quantity::{Nanos, Quantity};
-use multigres_crds::resolve::configured_backup_location;
+use multigres_crds::resolve::{backup_setting, configured_backup_location};
 use multigres_crds::schedule::{self, Schedule};
 use multigres_crds::v1alpha1::{BackupRetention, BackupSchedule, BackupType, VolumeClaimTemplate};
 
@@ -10,7 +10,6 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{Database, View};
 use crate::report::{and_more, quote};
-use crate::rules::schedules::{retention, schedules};
 use crate::rules::text::count;
 use crate::rules::volumes::manages_databases;
 
@@ -20,6 +19,18 @@ const GIBIBYTE: i128 = (1 << 30) * 1_000_000_000;
 const COMPRESSION: i128 = 3;
 /// Factor by which a volume may be below the estimate without a warning.
 const TOLERANCE: i128 = 3;
+
+/// The schedules of a database, either its own or inherited.
+pub(super) fn schedules<'a>(view: &View<'a>, database: &Database<'a>) -> &'a [BackupSchedule] {
+    let written = backup_setting(view.spec(), &database.template.spec, |backup| backup.schedules.as_ref());
+    written.map_or(&[], Vec::as_slice)
+}
+
+/// The retention of a database, either its own or inherited.
+pub(super) fn retention(view: &View<'_>, database: &Database<'_>) -> BackupRetention {
+    let written = backup_setting(view.spec(), &database.template.spec, |backup| backup.retention.as_ref());
+    written.copied().unwrap_or_default()
+}
 
 /// Number of full backups that a retention keeps. For `days`, it is estimated from the schedules.
 pub fn kept_full_backups(schedules: &[BackupSchedule], retention: BackupRetention) -> i64 {

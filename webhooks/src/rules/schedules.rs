@@ -9,7 +9,6 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use multigres_crds::defaults::{BACKUP_CRON, DIFFERENTIAL_BACKUPS, FULL_BACKUPS};
 use multigres_crds::names::is_dns_label;
-use multigres_crds::resolve::backup_setting;
 use multigres_crds::revision::Feature;
 use multigres_crds::schedule::{self, Closest, Schedule};
 use multigres_crds::v1alpha1::{
@@ -20,10 +19,10 @@ use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
-use crate::engine::view::{Database, View};
+use crate::engine::view::Database;
 use crate::knowledge::lookup::Known;
 use crate::report::{Reason, and_more, quote};
-use crate::rules::backup_sizes::kept_full_backups;
+use crate::rules::backup_sizes::{kept_full_backups, retention, schedules};
 use crate::rules::volumes::manages_databases;
 
 rule!(
@@ -107,12 +106,6 @@ fn minutes(duration: SignedDuration) -> String {
     format!("{} min", duration.as_mins())
 }
 
-/// The schedules of a database, either its own or inherited.
-pub(super) fn schedules<'a>(view: &View<'a>, database: &Database<'a>) -> &'a [BackupSchedule] {
-    let written = backup_setting(view.spec(), &database.template.spec, |backup| backup.schedules.as_ref());
-    written.map_or(&[], Vec::as_slice)
-}
-
 rule!(
     /// A lower retention deletes the oldest full backups after the next one, so older states can no longer be restored.
     B04 = cluster: fewer_are_kept
@@ -137,12 +130,6 @@ fn fewer_are_kept(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             report.warn(format!("{}: {loss}", quote(name)));
         }
     });
-}
-
-/// The retention of a database, either its own or inherited.
-pub(super) fn retention(view: &View<'_>, database: &Database<'_>) -> BackupRetention {
-    let written = backup_setting(view.spec(), &database.template.spec, |backup| backup.retention.as_ref());
-    written.copied().unwrap_or_default()
 }
 
 /// Number of full backups that are kept whatever their age is.
