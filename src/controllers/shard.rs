@@ -17,6 +17,7 @@ mod memory;
 mod notices;
 mod objects;
 mod observe;
+mod primary;
 mod readiness;
 mod reserve;
 mod routes;

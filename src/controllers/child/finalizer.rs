@@ -14,7 +14,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_planner::Reason;
 use serde_json::json;
 
-use super::{Child, roots, topology};
+use super::{Child, topology};
 use crate::api_error;
 use crate::apply::patch_params;
 use crate::controllers::runtime::context::Context;
@@ -126,7 +126,25 @@ async fn remove_record<K: Child>(child: &K, cx: &Context) -> Result<(), Trouble>
     let Some(record) = child.topology_record() else { return Ok(()) };
     let global = topology::access(cx, child, record.global).await?;
     topology::written(child.remove_record(cx, &global).await)?;
-    roots::release(child, cx).await
+    release_roots(child, cx).await
+}
+
+/// Removes the marks of a child that is being deleted, unless other records still need them. The root of a cell may not
+/// answer, which must not delay the deletion.
+async fn release_roots<K: Child>(child: &K, cx: &Context) -> Result<(), Trouble> {
+    for (index, root) in child.roots().iter().enumerate() {
+        let released = async {
+            let access = topology::access(cx, child, root).await?;
+            topology::written(cx.topology.release_root(&access).await)
+        };
+        match released.await {
+            Err(trouble) if index > 0 => {
+                tracing::warn!(trouble.message, "the mark of a root was not removed");
+            }
+            result => result?,
+        }
+    }
+    Ok(())
 }
 
 /// True if the record of a child is removed from an external topology before the child is deleted.

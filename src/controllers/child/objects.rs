@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::Resource;
-use kube::api::{ApiResource, Patch};
+use kube::api::ApiResource;
 use multigres_crds::labels::{self, Component};
-use serde_json::json;
 
 use super::volumes;
 use super::wanted::Wanted;
-use crate::apply::{Applied, ApplyError, Outcome, OwnerReference, Version, patch_params};
+use crate::apply::{Applied, ApplyError, Outcome, OwnerReference, Version};
 use crate::build::Manifest;
 use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
@@ -146,15 +145,6 @@ pub async fn prune_objects(cx: &Context, wanted: &Wanted, uid: &str) -> Vec<Trou
         }
     }
     troubles
-}
-
-/// Removes an owner from an object, so that another one can take it over.
-pub async fn remove_owner<K>(cx: &Context, key: &ObjectKey, owner: &str) -> kube::Result<()>
-where
-    K: Resource<DynamicType = ()>,
-{
-    let patch = json!({"metadata": {"ownerReferences": [{"$patch": "delete", "uid": owner}]}});
-    cx.api::<K>(&key.namespace).patch(&key.name, &patch_params(), &Patch::Strategic(patch)).await.map(drop)
 }
 
 /// All kinds that are watched for the children, with their label selectors.

@@ -84,21 +84,3 @@ pub fn has_workloads(uid: &str, cx: &Context) -> bool {
     let objects = cx.objects.controlled_by(uid);
     objects.iter().any(|(key, _)| ["StatefulSet", "Deployment"].contains(&key.kind.as_str()))
 }
-
-/// Removes the marks of a child that is being deleted, unless other records still need them. The root of a cell may not
-/// answer, which must not delay the deletion.
-pub async fn release<K: Child>(child: &K, cx: &Context) -> Result<(), Trouble> {
-    for (index, root) in child.roots().iter().enumerate() {
-        let released = async {
-            let access = topology::access(cx, child, root).await?;
-            topology::written(cx.topology.release_root(&access).await)
-        };
-        match released.await {
-            Err(trouble) if index > 0 => {
-                tracing::warn!(trouble.message, "the mark of a root was not removed");
-            }
-            result => result?,
-        }
-    }
-    Ok(())
-}

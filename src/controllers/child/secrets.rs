@@ -14,7 +14,6 @@ use multigres_planner::Reason;
 use rand::Rng;
 use rand::distr::Alphanumeric;
 
-use super::objects::remove_owner;
 use crate::api_error;
 use crate::apply::{Applied, ApplyError, Cached, OwnerReference};
 use crate::build::{Manifest, direct};
@@ -77,7 +76,7 @@ pub async fn publish(shard: &MultiShard, cx: &Context, manifest: &Manifest) -> O
     if let Some(former) = cx.objects.get(&manifest.key()).and_then(|seen| seen.owner)
         && former.uid != shard.uid_str()
         && other_shards(shard, cx).iter().any(|other| former.uid == other.uid_str() && has_stopped(other))
-        && let Err(error) = remove_owner::<Secret>(cx, &manifest.key(), &former.uid).await
+        && let Err(error) = cx.remove_owner::<Secret>(&manifest.key(), &former.uid).await
     {
         return Some(unreadable(&manifest.name, &error));
     }

@@ -15,7 +15,7 @@ use super::intervals::{RESYNC_INTERVAL, retry};
 use super::statuses::printable;
 use super::stores::Stores;
 use crate::api_error;
-use crate::apply::{Applier, ApplyError, Outcome, OwnerReference};
+use crate::apply::{Applier, ApplyError, Outcome, OwnerReference, patch_params};
 use crate::build::Environment;
 use crate::client::{ServerClock, timed_out};
 use crate::clock::Clock;
@@ -103,6 +103,18 @@ impl Context {
     /// The API of a kind, for writes whose answers are not needed, and therefore not parsed.
     pub fn api<K: Resource<DynamicType = ()>>(&self, namespace: &str) -> Api<Received> {
         Api::namespaced_with(self.client.clone(), namespace, &ApiResource::erase::<K>(&()))
+    }
+
+    /// Removes an owner from an object, so that another one can take it over.
+    pub async fn remove_owner<K>(&self, key: &ObjectKey, owner: &str) -> kube::Result<()>
+    where
+        K: Resource<DynamicType = ()>,
+    {
+        let patch = json!({"metadata": {"ownerReferences": [{"$patch": "delete", "uid": owner}]}});
+        self.api::<K>(&key.namespace)
+            .patch(&key.name, &patch_params(), &Patch::Strategic(patch))
+            .await
+            .map(drop)
     }
 
     /// Writes a status, unless it equals both the cached one and the one that was written last. Comparing only with

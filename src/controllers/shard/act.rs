@@ -14,11 +14,14 @@ use tokio::time::sleep;
 
 use super::backups::{self, BackupReport};
 use super::logins::{self, LoginReport};
+use super::memory::Task;
 use super::observe::Seen;
 use super::restore::{RestoreReport, while_paused};
 use super::superuser::{self, Review};
-use super::task::{Running, Task};
-use super::{extensions, failover, gateway_connections, import, joined, objects, reserve, routes, status};
+use super::task::Running;
+use super::{
+    extensions, failover, gateway_connections, import, joined, objects, primary, reserve, routes, status,
+};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
@@ -58,7 +61,7 @@ pub async fn act(
 ) -> Done {
     // These come first, because clients wait, and because the action may end the primary.
     routes::hurry(shard, cx, &seen.state.roles, seen.asked).await;
-    failover::record_primary(cx, shard, &seen.state.roles).await;
+    primary::watch(shard, cx, &seen.state.roles).await;
     // A repair is taken while the snapshot is fresh. A step of a rollout needs the objects of its spec.
     let mut has_acted = false;
     if let Some(action) = decision.action.as_ref().filter(|action| !action.is_planned()) {

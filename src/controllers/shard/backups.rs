@@ -17,18 +17,20 @@ use std::sync::Arc;
 use kube::runtime::reflector::ObjectRef;
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus};
+use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, Truth, condition};
 use multigres_planner::backup::survey::Chain;
 use multigres_planner::backup::{abandoned, counted, expiry, part};
 use multigres_planner::shard::{Activity, BackupRequest, BackupStep, BackupWait, Backups, ShardState};
 
 use self::readers::{has_reader, is_copying};
 use self::records::{Records, is_about, key};
-use self::report::{announce, recorded, report};
+use self::report::{announce, report};
 use self::schedules::follow;
 use self::tasks::{Order, TaskContext};
 use crate::controllers::child::topology;
 use crate::controllers::runtime::context::Context;
+use crate::status::ConditionState;
+use crate::status::backups::BACKED_UP;
 use crate::topology::{Access, Expiry, Id, Roles, StoredBackup};
 
 pub use self::archive::check as check_archive;
@@ -243,4 +245,11 @@ fn load_records(shard: &MultiShard, cx: &Context) {
         let failed = failures.map(|time| time.0).filter(|failed| *failed <= now).max();
         cx.shards.backups.known(uid, |known| known.failed = known.failed.max(failed));
     }
+}
+
+/// The condition in the status, which an earlier process may have written.
+fn recorded(shard: &MultiShard) -> Option<ConditionState> {
+    let said = condition(&shard.status.as_ref()?.conditions, BACKED_UP)?;
+    let status = [Truth::True, Truth::False].into_iter().find(|truth| truth.as_str() == said.status)?;
+    Some(ConditionState::new(BACKED_UP, status, said.reason.parse().ok()?, &said.message))
 }

@@ -11,14 +11,13 @@ use tokio_util::task::TaskTracker;
 
 use super::backups::memory::Backups;
 use super::extensions::CheckedExtensions;
-use super::failover::Primary;
 use super::gateway_connections::Lost;
 use super::joined::Joined;
 use super::logins::CheckedLogins;
 use super::notices::Collations;
+use super::primary::Primary;
 use super::readiness::ReadySince;
 use super::superuser::memory::KnownPassword;
-use super::task::Task;
 use crate::controllers::runtime::reported::Reported;
 use crate::controllers::runtime::stores::Waker;
 use crate::memory::{Memories, PerObject};
@@ -101,4 +100,13 @@ impl Memory {
     pub(super) fn with<T>(&self, shard: &MultiShard, change: impl FnOnce(&mut Remembered) -> T) -> T {
         self.shards.update(shard.uid_str(), change)
     }
+}
+
+/// Work in the background. A shard has at most one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Task {
+    /// This pod is rewound, or told about its primary.
+    Repair(String),
+    /// The primary hands over, or is elected.
+    Handover,
 }

@@ -14,8 +14,8 @@ use multigres_planner::shard::{Handovers, NewRoot, ShardState};
 
 use self::instances::Instances;
 pub use self::instances::pods;
+use super::memory::Task;
 use super::superuser::{self, Review};
-use super::task::Task;
 use super::{backups, import};
 use crate::build::Manifest;
 use crate::controllers::child::{certificate_in_use, topology, volumes, window};

@@ -5,7 +5,6 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_crds::{labels, names};
 
-use crate::controllers::child::objects::remove_owner;
 use crate::controllers::child::secrets::other_shards;
 use crate::controllers::child::wanted::Wanted;
 use crate::controllers::runtime::context::Context;
@@ -29,7 +28,7 @@ pub async fn pass_on(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
         return;
     }
     let is_held = others.iter().any(|other| owner.uid == other.uid_str() && has_map(other));
-    if is_held || remove_owner::<ConfigMap>(cx, &key, &owner.uid).await.is_err() {
+    if is_held || cx.remove_owner::<ConfigMap>(&key, &owner.uid).await.is_err() {
         wanted.manifests.retain(|manifest| manifest.key() != key);
     }
 }

@@ -4,19 +4,10 @@ use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 
-use super::memory::Remembered;
+use super::memory::{Remembered, Task};
 use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::stores::Waker;
 use crate::memory::PerObject;
-
-/// The work. A shard has at most one.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Task {
-    /// This pod is rewound, or told about its primary.
-    Repair(String),
-    /// The primary hands over, or is elected.
-    Handover,
-}
 
 /// Keeps a task in the memory of its shard until it is dropped, also after a panic.
 pub struct Running {

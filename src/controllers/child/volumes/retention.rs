@@ -14,7 +14,6 @@ use multigres_planner::Reason;
 
 use super::detach::detach;
 use crate::api_error;
-use crate::controllers::child::objects::remove_owner;
 use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -97,11 +96,11 @@ impl Holder {
         // First, because only the volumes show that something is left to do.
         if let Some(name) = &self.password {
             unless_gone(
-                remove_owner::<Secret>(cx, &ObjectKey::new("Secret", namespace, name), &self.uid).await,
+                cx.remove_owner::<Secret>(&ObjectKey::new("Secret", namespace, name), &self.uid).await,
             )?;
         }
         for (key, _) in &owned {
-            unless_gone(remove_owner::<PersistentVolumeClaim>(cx, key, &self.uid).await)?;
+            unless_gone(cx.remove_owner::<PersistentVolumeClaim>(key, &self.uid).await)?;
         }
         let api: Api<StatefulSet> = Api::namespaced(cx.client.clone(), namespace);
         let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), namespace);

@@ -14,7 +14,7 @@ use multigres_planner::backup::survey::Survey;
 use multigres_planner::shard::BackupRequest;
 
 use super::schedules::{schedules, time};
-use super::{is_moving, stranger};
+use super::{is_moving, recorded, stranger};
 use crate::controllers::runtime::context::Context;
 use crate::controllers::shard::drill;
 use crate::events::EventReason;
@@ -112,13 +112,6 @@ pub fn report(
         .map(|trouble| ConditionState::new(BACKED_UP, false, trouble.reason, trouble.message));
     let condition = foreign.unwrap_or_else(|| health.condition());
     BackupReport { condition, status, repository: (!is_leaving).then(|| shard.spec.repository()) }
-}
-
-/// The condition in the status, which an earlier process may have written.
-pub fn recorded(shard: &MultiShard) -> Option<ConditionState> {
-    let said = condition(&shard.status.as_ref()?.conditions, BACKED_UP)?;
-    let status = [Truth::True, Truth::False].into_iter().find(|truth| truth.as_str() == said.status)?;
-    Some(ConditionState::new(BACKED_UP, status, said.reason.parse().ok()?, &said.message))
 }
 
 fn fills_up(shard: &MultiShard, survey: &Survey, now: Timestamp) -> bool {
