@@ -31,7 +31,6 @@ use crate::memory::Entries;
 pub use classes::Classes;
 pub use cluster_index::ClusterIndex;
 pub use instance::{COPY_DATA, FailedCheck, Instance};
-pub use job::JobRun;
 pub use placement::PodPlacement;
 pub use projection::{Observed, Owner, Workload, content};
 pub use received::Received;

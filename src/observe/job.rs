@@ -1,40 +1,28 @@
 //! Projection of a Job.
 
-use k8s_openapi::jiff::Timestamp;
+use multigres_planner::upkeep::JobRun;
 use serde_json::Value;
 
-/// The progress of a Job.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct JobRun {
-    /// Start of the Job.
-    pub began: Option<Timestamp>,
-    /// End of the Job, and true if it succeeded.
-    pub ended: Option<(Timestamp, bool)>,
-    /// Number of failed pods.
-    pub failures: i64,
-}
-
-impl JobRun {
-    /// Projects a Job as the API server has it.
-    pub(super) fn project(job: &Value) -> Self {
-        let status = &job["status"];
-        let time = |value: &Value| value.as_str().and_then(|time| time.parse().ok());
-        let mut conditions = status["conditions"].as_array().into_iter().flatten();
-        let ended = conditions.find_map(|condition| {
-            let succeeded = match condition["type"].as_str()? {
-                "Complete" => true,
-                "Failed" => false,
-                _ => return None,
-            };
-            let holds = condition["status"] == "True";
-            holds.then(|| (time(&condition["lastTransitionTime"]).unwrap_or_default(), succeeded))
-        });
-        Self { began: time(&status["startTime"]), ended, failures: status["failed"].as_i64().unwrap_or(0) }
-    }
+/// Projects a Job as the API server has it.
+pub(super) fn project(job: &Value) -> JobRun {
+    let status = &job["status"];
+    let time = |value: &Value| value.as_str().and_then(|time| time.parse().ok());
+    let mut conditions = status["conditions"].as_array().into_iter().flatten();
+    let ended = conditions.find_map(|condition| {
+        let succeeded = match condition["type"].as_str()? {
+            "Complete" => true,
+            "Failed" => false,
+            _ => return None,
+        };
+        let holds = condition["status"] == "True";
+        holds.then(|| (time(&condition["lastTransitionTime"]).unwrap_or_default(), succeeded))
+    });
+    JobRun { began: time(&status["startTime"]), ended, failures: status["failed"].as_i64().unwrap_or(0) }
 }
 
 #[cfg(test)]
 mod tests {
+    use k8s_openapi::jiff::Timestamp;
     use serde_json::json;
 
     use super::*;
@@ -44,7 +32,7 @@ mod tests {
         let at = "2026-11-30T02:00:00Z";
         let run = |type_: &str, status: &str| {
             let condition = json!({"type": type_, "status": status, "lastTransitionTime": at});
-            JobRun::project(&json!({"status": {"startTime": at, "failed": 2, "conditions": [condition]}}))
+            project(&json!({"status": {"startTime": at, "failed": 2, "conditions": [condition]}}))
         };
         let time: Timestamp = at.parse().unwrap();
         for (type_, status, ended) in [
@@ -60,6 +48,6 @@ mod tests {
                 "{type_} {status}"
             );
         }
-        assert_eq!(JobRun::project(&json!({})), JobRun::default());
+        assert_eq!(project(&json!({})), JobRun::default());
     }
 }

@@ -10,11 +10,12 @@ use litemap::LiteMap;
 use multigres_crds::labels;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::v1alpha1::StringMap;
+use multigres_planner::upkeep::JobRun;
 use multigres_webhooks::knowledge::lookup::Claim;
 use serde_json::Value;
 
 use super::instance::Instance;
-use super::job::JobRun;
+use super::job;
 
 /// The annotation by which Kubernetes numbers the templates of a Deployment.
 const TEMPLATE_NUMBER: &str = "deployment.kubernetes.io/revision";
@@ -122,7 +123,7 @@ impl Observed {
             workload: workload(object),
             revision: revision(object),
             instance: (object["kind"] == "Pod").then(|| Box::new(Instance::project(object))),
-            job: (object["kind"] == "Job").then(|| Box::new(JobRun::project(object))),
+            job: (object["kind"] == "Job").then(|| Box::new(job::project(object))),
             claim: (object["kind"] == "PersistentVolumeClaim").then(|| Box::new(claim(object))),
             data_owner: data_owner(object).map(Box::from),
             status_digest: status_digest(object),

@@ -18,9 +18,10 @@ use kube::runtime::reflector::ObjectRef;
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, Truth, condition};
-use multigres_planner::backup::survey::Chain;
-use multigres_planner::backup::{abandoned, counted, expiry, part};
+use multigres_planner::backup::part;
+use multigres_planner::backup::survey::{Chain, Fault};
 use multigres_planner::shard::{Activity, BackupRequest, BackupStep, BackupWait, Backups, ShardState};
+use multigres_planner::upkeep::repository::Found;
 
 use self::readers::{has_reader, is_copying};
 use self::records::{Records, is_about, key};
@@ -31,7 +32,7 @@ use crate::controllers::child::topology;
 use crate::controllers::runtime::context::Context;
 use crate::status::ConditionState;
 use crate::status::backups::BACKED_UP;
-use crate::topology::{Access, Expiry, Id, Roles, StoredBackup};
+use crate::topology::{Access, Expiry, Id, Roles};
 
 pub use self::archive::check as check_archive;
 pub use self::mark::{foreign_prefix, stranger};
@@ -133,15 +134,18 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
     }
     let is_free = state.foreign.is_none() && roles.is_led() && state.backups.requests.is_empty();
     let (found, may_expire) = cx.shards.backups.known(uid, |known| {
-        (known.repository.current(), known.may_expire(activity, is_copying(shard), state.now))
+        (known.repository.current(), known.repository.may_expire(activity, is_copying(shard), state.now))
     });
     let Some((primary, found)) = roles.primary.as_ref().zip(found).filter(|_| is_free) else { return };
-    repository::close_gap(shard, cx, state, &found).await;
+    let wanted = cx.shards.backups.known(uid, |known| known.repository.wanted(&found, &known.archive, state));
+    if let Some(type_) = wanted
+        && schedules::request_for_gap(shard, cx, type_, found.survey.fault == Some(Fault::Missing)).await
+    {
+        cx.shards.backups.known(uid, |known| known.repository.requested = Some(state.now));
+    }
     if may_expire
         && !is_moving(shard)
-        // The newest backup may be of an abandoned timeline, and must not displace the one that restores.
-        && found.chain != Chain::NoBackup
-        && let Some(expiry) = surplus(shard, cx, &found.survey.backups)
+        && let Some(expiry) = surplus(shard, cx, &found)
         && !mark::check(shard, cx, roles, true).await
         && mark::is_confirmed(shard, cx)
         && let Some(context) = task_context(shard, cx).await
@@ -153,10 +157,7 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
 }
 
 /// The backups that should be removed, if there are any and no Job reads them.
-fn surplus(shard: &MultiShard, cx: &Context, backups: &[StoredBackup]) -> Option<Expiry> {
-    // pgBackRest forgets lost backups before it counts.
-    let backups: &[StoredBackup] =
-        &backups.iter().filter(|backup| !backup.is_lost).cloned().collect::<Vec<_>>();
+fn surplus(shard: &MultiShard, cx: &Context, found: &Found) -> Option<Expiry> {
     let since = shard.creation_timestamp()?.0;
     let key = key(shard);
     let jobs = || schedules::records(shard, cx).iter().map(|record| key.job(record)).collect();
@@ -167,10 +168,7 @@ fn surplus(shard: &MultiShard, cx: &Context, backups: &[StoredBackup]) -> Option
         let failed = parts.filter(|part| key.is_of(part) && part.error.is_some());
         failed.map(|part| part.job_id.clone()).collect()
     };
-    let surplus = abandoned(backups, jobs, failed, since);
-    let ends = backups.iter().filter(|backup| backup.complete && backup.is_full()).map(|backup| backup.ended);
-    let retention = counted(shard.spec.backup.retention(), ends, cx.clock.now().0);
-    let surplus = surplus.or_else(|| expiry(backups, failed, retention));
+    let surplus = found.surplus(jobs, failed, since, shard.spec.backup.retention(), cx.clock.now().0);
     surplus.filter(|_| !has_reader(shard, cx))
 }
 

@@ -2,7 +2,6 @@
 //! copy.
 
 use std::mem;
-use std::time::Duration;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
@@ -11,63 +10,17 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::schedule::Schedule;
 use multigres_crds::v1alpha1::{DrillResult, DrillStatus, MultiShard, condition};
 use multigres_planner::Reason;
+use multigres_planner::upkeep::JobRun;
+use multigres_planner::upkeep::drill::{DrillStep, is_stuck, step};
 
 use super::job_message;
 use crate::build::{Manifest, restore};
 use crate::controllers::child::wanted::{Wanted, missing};
 use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
-use crate::observe::{JobRun, ObjectKey};
+use crate::observe::ObjectKey;
 use crate::status::Trouble;
 use crate::status::backups::BACKED_UP;
-
-/// Longest time after a scheduled run at which the first drill of a shard can still start. Earlier runs do not
-/// count, because the schedule may be newer than they are.
-const FIRST_WITHIN: Duration = Duration::from_hours(1);
-
-/// The next step for the drills of a shard.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum DrillStep {
-    /// No drill is due.
-    Rest,
-    /// A drill is due.
-    Begin,
-    /// A drill is running.
-    Await,
-    /// A drill has ended and must be reported.
-    Publish(JobRun),
-    /// Delete the Job of the last drill, whose pods keep the volume with the copy. The drill has passed, or another
-    /// one is due.
-    Remove,
-}
-
-/// Decides the next step. `last` is the end of the last drill, and `made` the creation time of the shard.
-fn step(
-    schedule: &Schedule,
-    last: Option<Timestamp>,
-    made: Timestamp,
-    job: Option<JobRun>,
-    now: Timestamp,
-) -> DrillStep {
-    // A schedule that is added to an old shard has missed no run.
-    let first = || now.checked_sub(FIRST_WITHIN).map_or(made, |recently| made.max(recently));
-    // A time after the next run is from a clock that was ahead.
-    let next = schedule.next(now);
-    let trusted = last.filter(|last| next.is_none_or(|next| *last < next));
-    let is_due = schedule.next(trusted.unwrap_or_else(first)).is_some_and(|next| next <= now);
-    match job {
-        Some(JobRun { ended: None, .. }) => DrillStep::Await,
-        Some(run @ JobRun { ended: Some((ended, _)), .. })
-            if last != Some(ended) && trusted.is_none_or(|last| last < ended) =>
-        {
-            DrillStep::Publish(run)
-        }
-        // After a failure, the Job is kept because of its log.
-        Some(JobRun { ended: Some((_, has_passed)), .. }) if has_passed || is_due => DrillStep::Remove,
-        None if is_due => DrillStep::Begin,
-        _ => DrillStep::Rest,
-    }
-}
 
 /// Returns the missing objects of a drill that is due, and reports a drill that has ended.
 pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<Manifest> {
@@ -133,18 +86,12 @@ pub async fn note_attempt(shard: &MultiShard, cx: &Context, troubles: &[Trouble]
     }
 }
 
-/// Returns the start of the running drill if two later ones have become due since then. Its pod may be waiting for
-/// a node or a volume.
+/// The start of a drill that does not end. Its pod may be waiting for a node or a volume.
 pub fn stuck(shard: &MultiShard, cx: &Context) -> Option<Timestamp> {
     let schedule = Schedule::try_from(shard.spec.backup.drill.as_ref()?).ok()?;
     let name = shard.spec.names().drill();
     let job = cx.objects.get(&ObjectKey::new("Job", shard.namespace_str(), &name))?;
     is_stuck(&schedule, job.job.as_deref().copied()?, cx.clock.now().0)
-}
-
-fn is_stuck(schedule: &Schedule, run: JobRun, now: Timestamp) -> Option<Timestamp> {
-    let began = run.began.filter(|_| run.ended.is_none())?;
-    (schedule.next(schedule.next(began)?)? <= now).then_some(began)
 }
 
 /// Stores the result of a drill, and publishes an Event.
@@ -171,58 +118,4 @@ async fn publish(shard: &MultiShard, cx: &Context, key: &ObjectKey, run: JobRun)
         }
     }
     cx.shards.with(shard, |known| known.drill = Some(drill));
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn time(text: &str) -> Timestamp {
-        format!("2026-11-{text}:00Z").parse().unwrap()
-    }
-
-    #[test]
-    fn a_drill_starts_when_due_and_is_reported_once() {
-        let schedule = Schedule::parse("0 5 * * *", None).unwrap();
-        let made = time("28T12:00");
-        let running = JobRun { began: Some(time("29T05:00")), ..JobRun::default() };
-        let [ended, failed] =
-            [true, false].map(|passed| JobRun { ended: Some((time("29T05:02"), passed)), ..running });
-        let ahead = JobRun { ended: Some((time("30T05:02"), true)), ..running };
-        for (last, job, now, expected) in [
-            (None, None, "28T13:00", DrillStep::Rest),
-            (None, None, "29T05:00", DrillStep::Begin),
-            // The schedule was added to an old shard.
-            (None, None, "30T04:59", DrillStep::Rest),
-            (None, None, "30T05:59", DrillStep::Begin),
-            (None, Some(running), "29T05:01", DrillStep::Await),
-            // The drill takes longer than a day. The next one starts when it has ended.
-            (None, Some(running), "30T05:01", DrillStep::Await),
-            (None, Some(ended), "29T05:02", DrillStep::Publish(ended)),
-            (Some("29T05:02"), Some(ended), "29T05:02", DrillStep::Remove),
-            (Some("29T05:02"), Some(failed), "29T06:00", DrillStep::Rest),
-            (Some("29T05:02"), Some(failed), "30T05:00", DrillStep::Remove),
-            (Some("29T05:02"), None, "30T05:00", DrillStep::Begin),
-            (Some("29T05:02"), None, "30T04:59", DrillStep::Rest),
-            // The clock was a day ahead when the last drill ended.
-            (Some("30T05:02"), None, "29T04:59", DrillStep::Rest),
-            (Some("30T05:02"), None, "29T05:00", DrillStep::Begin),
-            (Some("30T05:02"), Some(ended), "29T05:02", DrillStep::Publish(ended)),
-            (Some("30T05:02"), Some(ahead), "29T05:02", DrillStep::Remove),
-        ] {
-            let step = step(&schedule, last.map(time), made, job, time(now));
-            assert_eq!(step, expected, "{last:?} {job:?} {now}");
-        }
-    }
-
-    #[test]
-    fn a_drill_that_does_not_finish_is_reported() {
-        let schedule = Schedule::parse("0 5 * * *", None).unwrap();
-        let began = Some(time("28T05:00"));
-        let running = JobRun { began, ..JobRun::default() };
-        assert_eq!(is_stuck(&schedule, running, time("30T04:59")), None);
-        assert_eq!(is_stuck(&schedule, running, time("30T05:00")), began);
-        let ended = JobRun { ended: Some((time("28T05:02"), true)), ..running };
-        assert_eq!(is_stuck(&schedule, ended, time("30T05:00")), None);
-    }
 }

@@ -3,13 +3,13 @@
 use std::mem;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{self, MultiShard, RestoreFrom, Truth};
 use multigres_planner::Reason;
+use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
 
 use super::job_message;
 use crate::build::job::REQUEST;
@@ -18,15 +18,11 @@ use crate::build::restore;
 use crate::controllers::child::wanted::{Wanted, missing};
 use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
-use crate::observe::{JobRun, ObjectKey, Observed};
+use crate::observe::{ObjectKey, Observed};
 use crate::status::{ConditionState, Trouble};
 
 /// Type of the condition about a restore.
 pub const RESTORED: &str = "Restored";
-
-/// Time for which the Job of a successful restore is kept because of its log. It is then deleted, because its pod
-/// keeps the temporary volume, which is as large as that of an instance.
-const LOG_KEPT: SignedDuration = SignedDuration::from_hours(24);
 
 /// State of a shard's restore.
 #[derive(Debug, Default)]
@@ -35,63 +31,6 @@ pub struct RestoreReport {
     pub condition: Option<ConditionState>,
     /// Reason why there are no pods yet.
     pub trouble: Option<Trouble>,
-}
-
-/// The state that decides the next step of a restore.
-#[expect(clippy::struct_excessive_bools, reason = "each bool is an independent observation")]
-#[derive(Clone, Copy, Debug, Default)]
-struct RestoreSituation {
-    /// True if the status says that the restore has succeeded.
-    is_restored: bool,
-    /// True if the shard has its own data, or is about to get it.
-    has_data: bool,
-    /// The Job, and true if it belongs to the current `restoreFrom`.
-    job: Option<(JobRun, bool)>,
-    /// True if the volume of another request still exists, with the data that was restored on it.
-    has_former_volume: bool,
-    /// True if the location of the source's backups is known.
-    has_source: bool,
-}
-
-/// The next step of a restore.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum RestoreStep {
-    /// Start the pods, because the data was restored.
-    Start,
-    /// Start the pods, because the shard already has data.
-    Ignore,
-    /// The location of the source's backups is unknown.
-    AwaitSource,
-    /// Delete the Job and the volume of an earlier `restoreFrom` first.
-    Replace,
-    /// Create the Job.
-    Create,
-    /// Wait for the Job.
-    Await,
-    /// The Job has failed permanently.
-    Fail,
-}
-
-impl RestoreSituation {
-    fn step(self) -> RestoreStep {
-        match self.job {
-            _ if self.is_restored => RestoreStep::Start,
-            Some((JobRun { ended: Some((_, true)), .. }, true)) => RestoreStep::Start,
-            _ if self.has_data => RestoreStep::Ignore,
-            Some((_, false)) => RestoreStep::Replace,
-            Some((JobRun { ended: Some((_, false)), .. }, true)) => RestoreStep::Fail,
-            Some((JobRun { ended: None, .. }, true)) => RestoreStep::Await,
-            None if self.has_former_volume => RestoreStep::Replace,
-            None if self.has_source => RestoreStep::Create,
-            None => RestoreStep::AwaitSource,
-        }
-    }
-
-    /// True if the Job of a successful restore has been kept for long enough.
-    fn is_log_old(self, now: Timestamp) -> bool {
-        let ended = self.job.and_then(|(run, _)| run.ended).filter(|(_, has_succeeded)| *has_succeeded);
-        self.is_restored && ended.is_some_and(|(ended, _)| now.duration_since(ended) >= LOG_KEPT)
-    }
 }
 
 /// Holds back the pods of a shard until its data is restored, if `restoreFrom` is set.
@@ -288,78 +227,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-
-    #[test]
-    fn pods_start_once_the_data_is_restored() {
-        let at = "2026-11-30T02:00:00Z".parse().unwrap();
-        let running = JobRun::default();
-        let (complete, failed) =
-            (JobRun { ended: Some((at, true)), ..running }, JobRun { ended: Some((at, false)), ..running });
-        let nothing = RestoreSituation::default();
-        let known = RestoreSituation { has_source: true, ..nothing };
-        let job = |run, is_current| RestoreSituation { job: Some((run, is_current)), ..known };
-        for (what, situation, expected) in [
-            ("its source is unknown", nothing, RestoreStep::AwaitSource),
-            ("it is new", known, RestoreStep::Create),
-            ("the Job runs", job(running, true), RestoreStep::Await),
-            (
-                "the Job runs, and the source is gone",
-                RestoreSituation { has_source: false, ..job(running, true) },
-                RestoreStep::Await,
-            ),
-            ("the Job failed", job(failed, true), RestoreStep::Fail),
-            ("the request was corrected", job(failed, false), RestoreStep::Replace),
-            ("the request was changed while it runs", job(running, false), RestoreStep::Replace),
-            (
-                "the volume of the corrected request is still there",
-                RestoreSituation { has_former_volume: true, ..known },
-                RestoreStep::Replace,
-            ),
-            ("the Job succeeded", job(complete, true), RestoreStep::Start),
-            (
-                "the pods have started",
-                RestoreSituation { has_data: true, ..job(complete, true) },
-                RestoreStep::Start,
-            ),
-            (
-                "the Job is gone by now",
-                RestoreSituation { has_data: true, is_restored: true, ..known },
-                RestoreStep::Start,
-            ),
-            (
-                "the request was changed afterwards",
-                RestoreSituation { is_restored: true, ..job(complete, false) },
-                RestoreStep::Start,
-            ),
-            ("it has data of its own", RestoreSituation { has_data: true, ..known }, RestoreStep::Ignore),
-            (
-                "it has data, and no source",
-                RestoreSituation { has_data: true, ..nothing },
-                RestoreStep::Ignore,
-            ),
-        ] {
-            assert_eq!(situation.step(), expected, "{what}");
-        }
-    }
-
-    #[test]
-    fn the_job_of_a_successful_restore_is_kept_for_a_day() {
-        let at: Timestamp = "2026-11-30T02:00:00Z".parse().unwrap();
-        let job = |passed| Some((JobRun { ended: Some((at, passed)), ..JobRun::default() }, true));
-        for (job, is_restored, hours, expected) in [
-            (job(true), true, 23, false),
-            (job(true), true, 24, true),
-            // The result is not stored yet.
-            (job(true), false, 24, false),
-            (job(false), true, 24, false),
-            (Some((JobRun::default(), true)), true, 24, false),
-            (None, true, 24, false),
-        ] {
-            let situation = RestoreSituation { is_restored, job, ..RestoreSituation::default() };
-            let now = at + SignedDuration::from_hours(hours);
-            assert_eq!(situation.is_log_old(now), expected, "{situation:?} after {hours} h");
-        }
-    }
 
     #[test]
     fn no_two_shards_are_restored_from_the_same_prefix() {

@@ -1,141 +1,40 @@
 //! Watches if the primary of a shard archives its WAL.
 
-use std::time::Duration;
-
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::upkeep::archive::Archive;
 use multigres_planner::{Moment, Reason};
 
 use super::{access, pooler, recorded};
 use crate::controllers::runtime::context::Context;
 use crate::topology::{Archiver, Roles};
 
-/// Interval of the checks.
-const INTERVAL: Duration = Duration::from_secs(15);
-/// The same while a planned change may wait for them.
-const FAST_INTERVAL: Duration = Duration::from_secs(2);
-/// Time for which archiving must have failed before it is reported. PostgreSQL retries after a minute.
-const FAILING: Duration = Duration::from_secs(90);
-/// Time for which a planned change waits for a backlog that does not shrink. The change may be the remedy.
-const STALLED: Duration = Duration::from_mins(10);
-
-/// State of a shard's WAL archive.
-#[derive(Clone, Debug, Default)]
-pub struct Archive {
-    /// Time of the last attempt to check it.
-    tried: Option<Moment>,
-    /// True once a check has found no failure.
-    has_worked: bool,
-    /// The segment that cannot be archived, and the time since which archiving has failed.
-    failed: Option<(String, Moment)>,
-    /// The size below which the current backlog makes progress, and the time of its last progress.
-    backlog: Option<(u32, Moment)>,
-}
-
-impl Archive {
-    /// True if the caller must check the archive now. A check that fails is not repeated at once.
-    fn begin_check(&mut self, interval: Duration, now: Moment) -> bool {
-        let begins = now.is_due(self.tried, interval);
-        if begins {
-            self.tried = Some(now);
-        }
-        begins
-    }
-
-    fn record_check(&mut self, Archiver { backlog, failed }: Archiver, now: Moment) {
-        self.has_worked |= failed.is_none();
-        let since = self.failed.as_ref().map_or(now, |(_, since)| *since);
-        self.failed = failed.map(|segment| (segment, since));
-        self.backlog = match self.backlog {
-            _ if backlog == 0 => None,
-            // Once nothing waits for it, it may grow for hours. It counts again as soon as it shrinks.
-            Some((mark, since)) if backlog >= mark => {
-                Some((if now.since(since) < STALLED { mark } else { backlog }, since))
-            }
-            _ => Some((backlog, now)),
-        };
-    }
-
-    /// True if the last attempt of the archiver has failed.
-    pub fn fails(&self) -> bool {
-        self.failed.is_some()
-    }
-
-    /// Number of files that the primary has yet to archive, while there is hope that it will.
-    pub fn backlog(&self, now: Moment) -> Option<u32> {
-        self.backlog.filter(|(_, since)| now.since(*since) < STALLED).map(|(files, _)| files)
-    }
-
-    /// The segment that PostgreSQL has not been able to archive for a while.
-    pub fn failing(&self, now: Moment) -> Option<&str> {
-        let lasting = self.failed.as_ref().filter(|(_, since)| now.since(*since) >= FAILING);
-        lasting.map(|(segment, _)| segment.as_str())
-    }
-
-    /// The message about a lasting failure. That of an earlier process counts until archiving is seen to work.
-    pub fn failure(&self, shard: &MultiShard, now: Moment) -> Option<String> {
-        let Some(segment) = self.failing(now) else {
-            let said =
-                recorded(shard).filter(|said| said.reason == Reason::ArchiveFailing && !self.has_worked);
-            return said.map(|said| said.message);
-        };
-        Some(format!(
-            "PostgreSQL cannot archive WAL segment {segment}, so WAL fills the data volume. See the log of the primary's \
-             PostgreSQL."
-        ))
-    }
-}
-
 /// Asks the primary about its archiver, if that is due.
 pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, is_awaited: bool) {
-    let (uid, interval) = (shard.uid_str(), if is_awaited { FAST_INTERVAL } else { INTERVAL });
+    let uid = shard.uid_str();
     if let Some(primary) = roles.primary.as_ref().filter(|_| roles.is_led())
-        && cx.shards.backups.known(uid, |known| known.archive.begin_check(interval, cx.clock.moment()))
+        && cx.shards.backups.known(uid, |known| known.archive.begin_check(is_awaited, cx.clock.moment()))
         && let Some(global) = access(shard, cx).await
     {
         match cx.topology.archiver(&global, &pooler(roles, primary)).await {
-            Ok(state) => {
-                cx.shards.backups.known(uid, |known| known.archive.record_check(state, cx.clock.moment()));
+            Ok(Archiver { backlog, failed }) => {
+                let now = cx.clock.moment();
+                cx.shards.backups.known(uid, |known| known.archive.record_check(backlog, failed, now));
             }
             Err(error) => tracing::debug!(%error, "the archive is not known"),
         }
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn minute(minute: u64) -> Moment {
-        Moment(Duration::from_mins(minute))
-    }
-
-    #[test]
-    fn a_failed_check_of_the_archive_is_retried_after_an_interval() {
-        let mut archive = Archive::default();
-        assert_eq!([0, 0, 1].map(|at| archive.begin_check(INTERVAL, minute(at))), [true, false, true]);
-    }
-
-    #[test]
-    fn a_failing_archive_is_reported_after_a_while() {
-        let mut archive = Archive::default();
-        archive.record_check(Archiver { backlog: 1, failed: Some("1".to_owned()) }, minute(0));
-        assert_eq!(
-            ([1, 2].map(|at| archive.failing(minute(at))), archive.has_worked),
-            ([None, Some("1")], false)
-        );
-        archive.record_check(Archiver::default(), minute(2));
-        assert_eq!((archive.failing(minute(2)), archive.has_worked), (None, true));
-    }
-
-    #[test]
-    fn a_backlog_counts_while_it_shrinks() {
-        let mut archive = Archive::default();
-        let wavering = [(0, 9, true), (9, 8, true), (18, 20, true), (19, 8, false), (20, 0, false)];
-        let draining = [(21, 1, true), (40, 900, false), (41, 800, true), (50, 400, true), (59, 1, true)];
-        for (at, backlog, counts) in [wavering, draining].concat() {
-            archive.record_check(Archiver { backlog, failed: None }, minute(at));
-            assert_eq!(archive.backlog(minute(at)).is_some(), counts, "{at}");
-        }
-    }
+/// The message about a lasting failure. That of an earlier process counts until archiving is seen to work.
+pub fn failure(archive: &Archive, shard: &MultiShard, now: Moment) -> Option<String> {
+    let Some(segment) = archive.failing(now) else {
+        let said =
+            recorded(shard).filter(|said| said.reason == Reason::ArchiveFailing && !archive.has_worked);
+        return said.map(|said| said.message);
+    };
+    Some(format!(
+        "PostgreSQL cannot archive WAL segment {segment}, so WAL fills the data volume. See the log of the primary's \
+             PostgreSQL."
+    ))
 }

@@ -1,27 +1,23 @@
 //! State of backups: running tasks, and the last observation of repositories and archives.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus};
-use multigres_planner::Moment;
-use multigres_planner::shard::{Activity, BackupTask, BackupWait, ROLLOUT_TIMEOUT};
+use multigres_planner::shard::{BackupTask, BackupWait};
+use multigres_planner::upkeep::archive::Archive;
+use multigres_planner::upkeep::repository::Repository;
 use tokio_util::sync::CancellationToken;
 
-use super::archive::Archive;
 use super::mark::Mark;
-use super::repository::Repository;
 use crate::controllers::runtime::stores::Waker;
 use crate::memory::{Gathered, Memories, PerObject};
 use crate::metrics::ShardGauges;
 use crate::observe::{Change, ObjectKey};
 
-/// Time after which a failed expiry is repeated.
-const EXPIRY_INTERVAL: Duration = Duration::from_mins(5);
 /// Number of times that a backup is taken again after a failure that may pass.
 const REPEATS: usize = 2;
 
@@ -42,10 +38,6 @@ pub struct KnownBackups {
     wait: Option<BackupWait>,
     /// The surveys of the repository.
     pub repository: Repository,
-    /// Time at which expiring backups last failed.
-    pub expiry_failed: Option<Moment>,
-    /// Time since which changes to the pods have been waiting.
-    held_up: Option<Moment>,
     /// Time since which restores in other namespaces have delayed the retention.
     pub far_readers: Option<Timestamp>,
     /// Time of the last failure.
@@ -66,21 +58,6 @@ impl KnownBackups {
         let task = self.task.as_ref()?;
         let source = task.pods.first().filter(|_| task.is_backup);
         Some(source.map_or(BackupTask::Other, |pod| BackupTask::Take(pod.name.to_string())))
-    }
-
-    /// True if backups may be expired now. A rollout comes first, but only for a limited time: it may wait for an
-    /// instance that is lost for good, and the archive would grow until its volume is full. A new instance
-    /// may take as long as it makes progress, because it would have to begin again without its backup.
-    pub fn may_expire(&mut self, activity: Activity, is_copying: bool, now: Moment) -> bool {
-        let is_quiet = match activity {
-            Activity::Idle => {
-                self.held_up = None;
-                true
-            }
-            Activity::Waits => now.since(*self.held_up.get_or_insert(now)) > ROLLOUT_TIMEOUT,
-            Activity::Steps => false,
-        };
-        is_quiet && !is_copying && now.is_due(self.expiry_failed, EXPIRY_INTERVAL)
     }
 
     /// True if a job may be tried again after a failure that may pass. Each call counts as one.
@@ -197,35 +174,6 @@ impl Backups {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn minute(minute: u64) -> Moment {
-        Moment(Duration::from_mins(minute))
-    }
-
-    #[test]
-    fn backups_expire_even_if_a_rollout_is_stuck() {
-        let mut known = KnownBackups::default();
-        let mut tidies = |activity, at| known.may_expire(activity, false, minute(at));
-        assert!(tidies(Activity::Idle, 0));
-        assert!(!tidies(Activity::Waits, 0) && !tidies(Activity::Steps, 0) && !tidies(Activity::Waits, 30));
-        assert!(tidies(Activity::Waits, 31) && !tidies(Activity::Steps, 31));
-        // Another rollout gets the full time again.
-        assert!(tidies(Activity::Idle, 31) && !tidies(Activity::Waits, 31));
-    }
-
-    #[test]
-    fn backups_wait_for_a_first_copy_of_any_length() {
-        let mut known = KnownBackups::default();
-        for (at, is_copying, expires) in [(0, true, false), (600, true, false), (601, false, true)] {
-            assert_eq!(known.may_expire(Activity::Waits, is_copying, minute(at)), expires, "{at}");
-        }
-    }
-
-    #[test]
-    fn a_failed_expiry_is_retried_after_an_interval() {
-        let mut known = KnownBackups { expiry_failed: Some(minute(0)), ..KnownBackups::default() };
-        assert_eq!([4, 5].map(|at| known.may_expire(Activity::Idle, false, minute(at))), [false, true]);
-    }
 
     #[test]
     fn an_interrupted_backup_is_repeated_a_limited_number_of_times() {

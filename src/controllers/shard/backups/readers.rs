@@ -1,20 +1,14 @@
 //! Finds out if a Job reads the backups of a shard: a restore of another database, or the shard's own drill. The
 //! retention waits for it, because it might remove the backup that the Job reads.
 
-use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, RestoreRepository};
+use multigres_planner::upkeep::restore::{awaits, may_read};
 
 use crate::controllers::runtime::context::Context;
 use crate::controllers::shard::restore::source_names;
-use crate::observe::{JobRun, ObjectKey};
-
-/// Longest time for which the retention waits for a Job. Its pod may never start, or nobody may correct a failed
-/// restore, and the archive would grow until its volume is full.
-const JOB_TIMEOUT: SignedDuration = SignedDuration::from_hours(24);
-/// Longest time for which it waits for other namespaces, which could keep the backups forever.
-const FAR_TIMEOUT: SignedDuration = SignedDuration::from_hours(72);
+use crate::observe::ObjectKey;
 
 /// True while a Job reads the backups of a shard, or a restore has failed and may be tried again.
 pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
@@ -33,12 +27,6 @@ pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
     let namespace = shard.namespace_str();
     cx.shards.backups.known(shard.uid_str(), |known| awaits(namespace, &readers, &mut known.far_readers, now))
         || job(shard, shard.spec.names().drill()).is_some_and(|job| job.ended.is_none() && may_read(job, now))
-}
-
-/// True if a shard waits for restores in these namespaces. `far_since` keeps the time since which other namespaces read.
-fn awaits(namespace: &str, readers: &[&str], far_since: &mut Option<Timestamp>, now: Timestamp) -> bool {
-    *far_since = readers.iter().any(|reader| *reader != namespace).then(|| far_since.unwrap_or(now));
-    readers.contains(&namespace) || far_since.is_some_and(|since| now.duration_since(since) < FAR_TIMEOUT)
 }
 
 /// True if a pod of the shard has lately reported progress in copying a backup.
@@ -60,14 +48,6 @@ fn is_restored_from(shard: &MultiShard, source: &MultiShard) -> bool {
             is_near && claim.name == theirs.names().backup()
         }
         _ => is_near && names.name() == theirs.names().name(),
-    }
-}
-
-fn may_read(job: JobRun, now: Timestamp) -> bool {
-    let is_recent = |time: Timestamp| now.duration_since(time) < JOB_TIMEOUT;
-    match job.ended {
-        Some((ended, has_succeeded)) => !has_succeeded && is_recent(ended),
-        None => job.began.is_none_or(is_recent),
     }
 }
 
@@ -140,41 +120,6 @@ mod tests {
             let restored =
                 placed(shard("ns", "restored", &json!({"database": "orders", "shard": range})), place);
             assert_eq!(is_restored_from(&restored, &source), expected, "{place:?} {range:?}");
-        }
-    }
-
-    #[test]
-    fn backups_wait_for_other_namespaces_for_at_most_three_days_in_a_row() {
-        let mut far_since = None;
-        for (hour, readers, expected) in [
-            (0, "", false),
-            (1, "other", true),
-            (72, "third", true),
-            (73, "other", false),
-            (74, "other own", true),
-            (75, "other", false),
-            (76, "", false),
-            (77, "other", true),
-        ] {
-            let readers: Vec<&str> = readers.split_whitespace().collect();
-            let now = Timestamp::UNIX_EPOCH + SignedDuration::from_hours(hour);
-            assert_eq!(awaits("own", &readers, &mut far_since, now), expected, "{hour} {readers:?}");
-        }
-    }
-
-    #[test]
-    fn backups_wait_for_a_restore_job_for_at_most_a_day() {
-        let began: Timestamp = "2026-11-30T02:00:00Z".parse().unwrap();
-        let running = JobRun { began: Some(began), ..JobRun::default() };
-        for (job, hours, expected) in [
-            (JobRun::default(), 0, true),
-            (running, 23, true),
-            (running, 24, false),
-            (JobRun { ended: Some((began, false)), ..running }, 23, true),
-            (JobRun { ended: Some((began, false)), ..running }, 24, false),
-            (JobRun { ended: Some((began, true)), ..running }, 0, false),
-        ] {
-            assert_eq!(may_read(job, began + SignedDuration::from_hours(hours)), expected, "{job:?}");
         }
     }
 }

@@ -14,7 +14,7 @@ use multigres_planner::backup::survey::Survey;
 use multigres_planner::shard::BackupRequest;
 
 use super::schedules::{schedules, time};
-use super::{is_moving, recorded, stranger};
+use super::{archive, is_moving, recorded, stranger};
 use crate::controllers::runtime::context::Context;
 use crate::controllers::shard::drill;
 use crate::events::EventReason;
@@ -62,7 +62,7 @@ pub fn report(
     let primary = shard.status.as_ref().and_then(|status| status.primary.as_deref());
     let (found, is_current, is_in_doubt, archive_failure) = cx.shards.backups.known(uid, |known| {
         add_failure(&mut status, &mut known.failed, now);
-        let (repository, failure) = (&known.repository, known.archive.failure(shard, moment));
+        let (repository, failure) = (&known.repository, archive::failure(&known.archive, shard, moment));
         (
             repository.found.clone(),
             repository.current().is_some(),

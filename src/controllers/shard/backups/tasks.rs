@@ -272,7 +272,7 @@ impl TaskContext {
     pub async fn expire(self, primary: Id, expiry: Expiry) {
         let expired = self.topology.expire_backups(&self.global, &primary, &expiry).await;
         let failed = expired.is_err().then(|| self.records.clock.moment());
-        self.backups.known(&self.uid, |known| known.expiry_failed = failed);
+        self.backups.known(&self.uid, |known| known.repository.expiry_failed = failed);
         if let Err(error) = expired {
             let note = format!("Old backups could not be removed: {error}");
             return self.events.warning(&self.about, EventReason::BackupsNotExpired, note).await;

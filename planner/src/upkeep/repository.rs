@@ -1,0 +1,304 @@
+//! Decides when the repository of a shard is surveyed, and which backups it needs or can spare.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use k8s_openapi::jiff::Timestamp;
+use multigres_crds::v1alpha1::{BackupRetention, BackupType, RecoverableRange};
+
+use super::archive::Archive;
+use crate::Moment;
+use crate::backup::survey::{Chain, Fault, Survey};
+use crate::backup::{Expiry, StoredBackup, abandoned, counted, expiry};
+use crate::shard::{Activity, ROLLOUT_TIMEOUT, ShardState};
+
+/// Interval of the surveys.
+const INTERVAL: Duration = Duration::from_mins(5);
+/// The same while something is wrong, or a decision waits for one.
+const FAST_INTERVAL: Duration = Duration::from_secs(15);
+/// The same while the primary archives missing files.
+const MENDING_INTERVAL: Duration = Duration::from_secs(3);
+/// Age up to which a survey may justify the deletion of a volume.
+const FRESH: Duration = Duration::from_mins(1);
+/// Longest duration of a survey, and the age from which one says nothing about the present.
+pub const OUTDATED: Duration = Duration::from_mins(15);
+/// Time after which a failed expiry is repeated.
+const EXPIRY_INTERVAL: Duration = Duration::from_mins(5);
+
+/// The circumstances of a survey. Another one is due as soon as they change.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Occasion {
+    /// The pod and the term of the primary.
+    pub primary: (String, Option<i64>),
+    /// False while archiving fails.
+    pub grows: bool,
+    /// Generation of the spec.
+    pub generation: Option<i64>,
+    /// Number of the backups and expiries of this process.
+    changes: u32,
+}
+
+/// The result of a survey, with its conclusions.
+#[derive(Clone, Debug)]
+pub struct Found {
+    /// The result.
+    pub survey: Survey,
+    /// Its [`Survey::chain`].
+    pub chain: Chain,
+    /// Its [`Survey::ranges`].
+    pub ranges: Vec<RecoverableRange>,
+    occasion: Occasion,
+    at: Moment,
+}
+
+impl Found {
+    /// Draws the conclusions.
+    pub fn new(survey: Survey, occasion: Occasion, at: Moment) -> Arc<Self> {
+        Arc::new(Self { chain: survey.chain(), ranges: survey.ranges(occasion.grows), survey, occasion, at })
+    }
+
+    /// The backup that a new instance copies, if the archive leads from it to the present.
+    pub fn base(&self) -> Option<&StoredBackup> {
+        let open = self.ranges.last().filter(|range| range.until.is_none())?;
+        self.survey.backups.iter().rfind(|backup| backup.complete && backup.ended >= open.from.0)
+    }
+
+    /// The backups to remove. See [`abandoned`] for the arguments.
+    pub fn surplus(
+        &self,
+        jobs: impl FnOnce() -> BTreeSet<String>,
+        failed: impl Fn() -> BTreeSet<String>,
+        since: Timestamp,
+        retention: BackupRetention,
+        now: Timestamp,
+    ) -> Option<Expiry> {
+        // pgBackRest forgets lost backups before it counts.
+        let backups: Vec<_> = self.survey.backups.iter().filter(|backup| !backup.is_lost).cloned().collect();
+        let ends = backups.iter().filter(|one| one.complete && one.is_full()).map(|full| full.ended);
+        abandoned(&backups, jobs, &failed, since)
+            .or_else(|| expiry(&backups, failed, counted(retention, ends, now)))
+            // The newest backup may be of an abandoned timeline, and must not displace the one that restores.
+            .filter(|_| self.chain != Chain::NoBackup)
+    }
+
+    /// True if only a new backup makes the newest commits restorable.
+    pub fn needs_backup(&self) -> bool {
+        let is_unusable = matches!(self.survey.fault, Some(Fault::Unusable(_)));
+        matches!(self.chain, Chain::Broken(_) | Chain::NoBackup) && !is_unusable
+    }
+}
+
+/// The surveys of a repository.
+#[derive(Debug, Default)]
+pub struct Repository {
+    /// The last result.
+    pub found: Option<Arc<Found>>,
+    /// The present circumstances.
+    pub occasion: Occasion,
+    /// The last attempt.
+    tried: Option<(Occasion, Moment)>,
+    /// Moment of the first attempt.
+    began: Option<Moment>,
+    /// Alive while a survey runs.
+    running: Weak<()>,
+    /// Moment at which a backup was requested for the current gap.
+    pub requested: Option<Moment>,
+    /// Time at which expiring backups last failed.
+    pub expiry_failed: Option<Moment>,
+    /// Time since which changes to the pods have been waiting.
+    held_up: Option<Moment>,
+}
+
+impl Repository {
+    /// Notes that a backup has ended.
+    pub fn note_change(&mut self) {
+        self.occasion.changes += 1;
+    }
+
+    /// Stops offering the backups that are about to expire.
+    pub fn note_expiry(&mut self, expiry: &Expiry) {
+        self.note_change();
+        self.found = self.found.take().map(Arc::unwrap_or_clone).map(|mut found| {
+            expiry.apply(&mut found.survey.backups);
+            Found::new(found.survey, found.occasion, found.at)
+        });
+    }
+
+    /// The last result, if nothing has happened since then, and no other is under way.
+    pub fn current(&self) -> Option<Arc<Found>> {
+        self.found.clone().filter(|found| found.occasion == self.occasion && self.running.strong_count() == 0)
+    }
+
+    /// True if the last result is old, or from another primary. Before the first one, the status of the earlier process
+    /// counts, which has seen the `recorded` primary.
+    pub fn is_in_doubt(&self, recorded: Option<&str>, now: Moment) -> bool {
+        let (is_other, since) = match &self.found {
+            Some(found) => (found.occasion.primary != self.occasion.primary, Some(found.at)),
+            None => (recorded != Some(&self.occasion.primary.0), self.began),
+        };
+        is_other || since.is_some_and(|since| now.since(since) > OUTDATED)
+    }
+
+    /// Fails with the reason if no volume could be restored. None without a fresh survey.
+    pub fn restorable(&self, now: Moment) -> Option<Result<(), String>> {
+        let found = self
+            .found
+            .as_ref()
+            .filter(|found| found.occasion == self.occasion && now.since(found.at) < FRESH)?;
+        Some(match &found.survey.fault {
+            Some(Fault::Unusable(why)) => Err(format!("the backups of its shard cannot be listed: {why}")),
+            _ if found.survey.lost().is_some() => Err("a backup of its shard is missing".to_owned()),
+            _ if !found.survey.backups.iter().any(|backup| backup.complete) => {
+                Err("no backup of its shard is complete".to_owned())
+            }
+            _ if found.base().is_none() => {
+                Err("the WAL archive of its shard does not reach the present".to_owned())
+            }
+            _ => Ok(()),
+        })
+    }
+
+    /// Begins a survey if one is due. It lasts until the result is dropped.
+    pub fn begin(&mut self, is_awaited: bool, now: Moment) -> Option<Arc<()>> {
+        let interval = match self.current().map(|found| found.chain) {
+            Some(Chain::Whole) if !is_awaited => INTERVAL,
+            Some(Chain::Mendable) | None => MENDING_INTERVAL,
+            Some(_) => FAST_INTERVAL,
+        };
+        let tried = self.tried.as_ref().filter(|(occasion, _)| *occasion == self.occasion);
+        if self.running.strong_count() > 0 || !now.is_due(tried.map(|(_, at)| *at), interval) {
+            return None;
+        }
+        let running = Arc::new(());
+        (self.running, self.tried) = (Arc::downgrade(&running), Some((self.occasion.clone(), now)));
+        self.began.get_or_insert(now);
+        Some(running)
+    }
+
+    /// The interval counts from here, so that there is time to act on the result of a slow survey.
+    pub fn end(&mut self, found: Arc<Found>) {
+        // A backup that has ended meanwhile may have removed others.
+        if found.survey.lost().is_none() || found.occasion.changes == self.occasion.changes {
+            (self.tried, self.found) = (Some((found.occasion.clone(), found.at)), Some(found));
+        }
+    }
+
+    /// The backup to request after a gap or a lost backup, or as the first one after a move. A lost repository waits for a
+    /// person, who may bring it back.
+    pub fn wanted(&mut self, found: &Found, archive: &Archive, state: &ShardState) -> Option<BackupType> {
+        let (has_lost, is_overdue) = (found.survey.lost().is_some(), archive.failing(state.now).is_some());
+        self.requested.take_if(|_| found.chain == Chain::Whole && !has_lost);
+        // A new pod checks that the location is empty, so one that comes later waits for the end of the move.
+        let all_run = state.pools.iter().all(|pool| {
+            i32::try_from(state.pods_of(pool).filter(|pod| pod.running).count()) == Ok(state.existing(pool))
+        });
+        let has_moved = state.backups.is_moving
+            && !found.survey.is_former
+            && (is_overdue || (all_run && !state.has_work()));
+        let can_succeed =
+            if found.survey.fault == Some(Fault::Missing) { has_moved } else { !archive.fails() };
+        // If an incremental backup has failed, its base may be damaged.
+        ((found.needs_backup() || has_lost) && can_succeed && state.now.is_due(self.requested, INTERVAL))
+            .then(|| if self.requested.is_some() { BackupType::Full } else { found.survey.closing_type() })
+    }
+
+    /// True if backups may be expired now. A rollout comes first, but only for a limited time: it may wait for an
+    /// instance that is lost for good, and the archive would grow until its volume is full. A new instance
+    /// may take as long as it makes progress, because it would have to begin again without its backup.
+    pub fn may_expire(&mut self, activity: Activity, is_copying: bool, now: Moment) -> bool {
+        let is_quiet = match activity {
+            Activity::Idle => {
+                self.held_up = None;
+                true
+            }
+            Activity::Waits => now.since(*self.held_up.get_or_insert(now)) > ROLLOUT_TIMEOUT,
+            Activity::Steps => false,
+        };
+        is_quiet && !is_copying && now.is_due(self.expiry_failed, EXPIRY_INTERVAL)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn minute(minute: u64) -> Moment {
+        Moment(Duration::from_mins(minute))
+    }
+
+    fn surveyed() -> Repository {
+        let mut repository = Repository::default();
+        repository.occasion.grows = true;
+        repository.begin(false, minute(0)).unwrap();
+        let backups = vec![StoredBackup { complete: true, ..StoredBackup::default() }];
+        repository.found =
+            Some(Found::new(Survey { backups, ..Survey::default() }, repository.occasion.clone(), minute(0)));
+        repository
+    }
+
+    #[test]
+    fn a_survey_counts_only_for_its_primary_and_for_a_while() {
+        let mut repository = surveyed();
+        assert_eq!([15, 16].map(|at| repository.is_in_doubt(None, minute(at))), [false, true]);
+        assert_eq!([0, 1].map(|at| repository.restorable(minute(at))), [Some(Ok(())), None]);
+        repository.occasion.primary.1 = Some(2);
+        assert!(repository.is_in_doubt(None, minute(0)) && repository.restorable(minute(0)).is_none());
+    }
+
+    #[test]
+    fn a_lost_backup_or_an_unanswered_listing_permits_no_deletion() {
+        let good = || StoredBackup { complete: true, ..StoredBackup::default() };
+        let lost = || StoredBackup { is_lost: true, ..StoredBackup::default() };
+        for (backups, fault, is_urgent) in [
+            (vec![good(), lost()], None, true),
+            (vec![lost(), good()], None, false),
+            (vec![], Some(Fault::Unusable("no answer".to_owned())), false),
+        ] {
+            let mut repository = surveyed();
+            let survey = Survey { fault, backups, ..Survey::default() };
+            let found = Found::new(survey, repository.occasion.clone(), minute(0));
+            assert_eq!(found.needs_backup(), is_urgent, "{found:?}");
+            repository.end(found);
+            assert!(matches!(repository.restorable(minute(0)), Some(Err(_))), "{repository:?}");
+        }
+    }
+
+    #[test]
+    fn surveys_follow_changes_one_at_a_time() {
+        let mut repository = surveyed();
+        assert!(repository.begin(false, minute(4)).is_none());
+        repository.note_change();
+        let running = repository.begin(false, minute(4)).unwrap();
+        assert!(repository.begin(true, minute(10)).is_none() && repository.current().is_none());
+        drop(running);
+        assert!(repository.begin(false, minute(10)).is_some());
+        repository.end(Found::new(Survey::default(), repository.occasion.clone(), minute(20)));
+        assert!(repository.begin(true, minute(20)).is_none() && repository.current().is_some());
+    }
+
+    #[test]
+    fn backups_expire_even_if_a_rollout_is_stuck() {
+        let mut known = Repository::default();
+        let mut tidies = |activity, at| known.may_expire(activity, false, minute(at));
+        assert!(tidies(Activity::Idle, 0));
+        assert!(!tidies(Activity::Waits, 0) && !tidies(Activity::Steps, 0) && !tidies(Activity::Waits, 30));
+        assert!(tidies(Activity::Waits, 31) && !tidies(Activity::Steps, 31));
+        // Another rollout gets the full time again.
+        assert!(tidies(Activity::Idle, 31) && !tidies(Activity::Waits, 31));
+    }
+
+    #[test]
+    fn backups_wait_for_a_first_copy_of_any_length() {
+        let mut known = Repository::default();
+        for (at, is_copying, expires) in [(0, true, false), (600, true, false), (601, false, true)] {
+            assert_eq!(known.may_expire(Activity::Waits, is_copying, minute(at)), expires, "{at}");
+        }
+    }
+
+    #[test]
+    fn a_failed_expiry_is_retried_after_an_interval() {
+        let mut known = Repository { expiry_failed: Some(minute(0)), ..Repository::default() };
+        assert_eq!([4, 5].map(|at| known.may_expire(Activity::Idle, false, minute(at))), [false, true]);
+    }
+}
