@@ -1,4 +1,5 @@
-//! The controllers, by the kind that owns them. `runtime` runs them, and `child` has what all kinds of children share.
+//! The controllers. Imports point one way: `engine` starts the controllers of the kinds, which use what they share in
+//! `child`, which uses the caches and queues of `runtime`.
 
 mod child;
 mod cluster;

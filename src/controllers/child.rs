@@ -34,13 +34,18 @@ use serde::de::DeserializeOwned;
 use self::startup_secrets::memory::ReadSecrets;
 use self::tenant::InCluster;
 use self::topology::credentials::{CredentialSecrets, UserSecrets};
-use super::runtime::context::Context;
+use super::runtime::context::{self, Layer};
 use crate::build::{Build, Manifest};
 use crate::memory::{Memories, PerObject};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
 use crate::topology::{Access, Error as TopologyError, RecordWrite};
 
 pub use reconcile::Pass;
+
+/// The context of the code that all kinds share.
+pub type Context = Arc<Layer<Arc<context::Context>, Memory>>;
+/// The context of a controller that has this memory.
+pub type ContextWith<M> = Arc<Layer<Context, M>>;
 
 /// The record of a child in the topology.
 #[derive(Clone, Copy, Debug)]
@@ -69,6 +74,8 @@ pub trait Child:
     type Status: PartialEq + Serialize + Send + Sync;
     /// Facts for the status that only this kind has.
     type Findings: Default + Send + Sync;
+    /// The state that only this kind's controller keeps.
+    type Memory: Send + Sync + 'static;
 
     /// Settings that all pods of the cluster share.
     fn pods(&self) -> &PodSettings;
@@ -94,7 +101,7 @@ pub trait Child:
     /// Observes the child, applies its objects, and takes its next step.
     fn pass(
         &self,
-        cx: &Arc<Context>,
+        cx: &ContextWith<Self::Memory>,
         pass: &mut Pass<'_>,
     ) -> impl Future<Output = (Self::Findings, Report)> + Send;
 
@@ -116,7 +123,11 @@ pub trait Child:
     }
 
     /// Removes what the import of a deleted child has added to its source. Returns true if the deletion may go on.
-    fn release_source(&self, _cx: &Context, _waited: Duration) -> impl Future<Output = bool> + Send {
+    fn release_source(
+        &self,
+        _cx: &ContextWith<Self::Memory>,
+        _waited: Duration,
+    ) -> impl Future<Output = bool> + Send {
         ready(true)
     }
 
@@ -166,8 +177,6 @@ pub struct Memory {
     /// The moments at which this process first saw the deletions that wait. The deletion timestamp comes from another
     /// clock, which may differ by minutes.
     deletions: PerObject<Moment>,
-    /// The times at which cells found their topology empty, until their statuses have them.
-    pub(super) lost_topologies: PerObject<String>,
     /// The moment at which the obstacles of a child's pods were last read, and the first of them.
     obstacles: PerObject<(Moment, Option<Trouble>)>,
     /// Secrets that pods read only when they start.
@@ -183,7 +192,6 @@ impl Memory {
         Self {
             foreign_roots: PerObject::new(memories, "foreign roots"),
             deletions: PerObject::new(memories, "partings"),
-            lost_topologies: PerObject::new(memories, "lost topologies"),
             obstacles: PerObject::new(memories, "obstacles"),
             read_secrets: ReadSecrets::new(memories, "read secrets"),
             internal_secrets: ReadSecrets::new(memories, "internal secrets"),
@@ -193,10 +201,12 @@ impl Memory {
     }
 }
 
-/// The methods of [`Child`] that only read fields of the type.
+/// The methods of [`Child`] that only read fields of the type, and its types.
 macro_rules! own_fields {
-    ($status:ty) => {
+    ($status:ty, $findings:ty, $memory:ty) => {
         type Status = $status;
+        type Findings = $findings;
+        type Memory = $memory;
 
         fn pods(&self) -> &multigres_crds::v1alpha1::PodSettings {
             &self.spec.pods

@@ -29,8 +29,8 @@ use multigres_webhooks::knowledge::footprint::{Conflict, Neighbor};
 use serde_json::json;
 
 use super::child::objects::{Application, apply};
-use super::child::{finalizer, topology};
-use super::runtime::context::{Context, Error};
+use super::child::{ContextWith, finalizer, topology};
+use super::runtime::context::Error;
 use super::runtime::controller::Controlled;
 use super::runtime::intervals::{POLL_INTERVAL, RESYNC_INTERVAL, cache_poll};
 use super::runtime::reported::Reported;
@@ -40,6 +40,8 @@ use crate::events::EventReason;
 use crate::memory::{Memories, PerObject};
 use crate::observe::{ClusterIndex, ObjectKey, Observed};
 use crate::status::{ClusterView, Trouble, cluster_status, conditions};
+
+pub type Context = ContextWith<Memory>;
 
 /// The state of the controller of clusters.
 pub struct Memory {
@@ -77,7 +79,9 @@ impl Memory {
 }
 
 impl Controlled for MultigresCluster {
-    async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
+    type Context = Context;
+
+    async fn reconcile(self: Arc<Self>, cx: Context) -> Result<Option<Duration>, Error> {
         Box::pin(reconcile(self, cx)).await
     }
 
@@ -87,7 +91,7 @@ impl Controlled for MultigresCluster {
 }
 
 /// Reconciles the children of a cluster, and writes its status.
-async fn reconcile(cluster: Arc<MultigresCluster>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
+async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option<Duration>, Error> {
     let uid = cluster.uid().unwrap_or_default();
     if cluster.metadata.deletion_timestamp.is_some() {
         // Garbage collection deletes the children, also without the operator.

@@ -17,14 +17,16 @@ use tokio::task::{JoinError, JoinSet};
 use tokio::time::timeout;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use super::child::ContextWith;
 use super::child::objects::watched_kinds;
+use super::lost_topology::LostAt;
 use super::runtime::backoff::Backoffs;
 use super::runtime::cache_tasks::CacheTasks;
-use super::runtime::context::Context;
+use super::runtime::context::{Context, Layer};
 use super::runtime::controller::{self, Controlled, Lifecycle};
 use super::runtime::statuses::Statuses;
 use super::runtime::stores::{Resources, Stores, Waker};
-use super::runtime::{Memory, wake};
+use super::runtime::wake;
 use super::{child, cluster, shard};
 use crate::apply::Applier;
 use crate::build::{self, Environment};
@@ -72,15 +74,48 @@ pub struct Dependencies {
 ///
 /// The caches run on every replica, because admission uses them. The controllers run only on the leader.
 pub struct Engine {
-    context: Arc<Context>,
+    contexts: Contexts,
     controllers: Vec<Start>,
     leading: CancellationToken,
     complete: CancellationToken,
     watches: CacheTasks,
 }
 
+/// The context of each kind's controller. MultigresBackups are part of the work of shards.
+#[derive(Clone)]
+struct Contexts {
+    shared: Arc<Context>,
+    clusters: cluster::Context,
+    backups: shard::Context,
+    topo_server: ContextWith<()>,
+    admin: ContextWith<()>,
+    orch: ContextWith<()>,
+    cells: ContextWith<LostAt>,
+    shards: shard::Context,
+}
+
+impl Contexts {
+    /// Gives each controller an empty memory.
+    fn new(shared: &Arc<Context>) -> Self {
+        let memories = &shared.memories;
+        let base = Layer::over(shared, child::Memory::new(memories));
+        let shards = shard::Memory::new(memories, shared.stores.shards.waker.clone(), &shared.metrics);
+        let shards = Layer::over(&base, shards);
+        Self {
+            shared: shared.clone(),
+            clusters: Layer::over(&base, cluster::Memory::new(memories)),
+            backups: shards.clone(),
+            topo_server: Layer::over(&base, ()),
+            admin: Layer::over(&base, ()),
+            orch: Layer::over(&base, ()),
+            cells: Layer::over(&base, PerObject::new(memories, "lost topologies")),
+            shards,
+        }
+    }
+}
+
 /// Starts the controller of a kind.
-type Start = Box<dyn FnOnce(Lifecycle, Arc<Context>) -> BoxFuture<'static, Result<(), JoinError>> + Send>;
+type Start = Box<dyn FnOnce(Lifecycle, Contexts) -> BoxFuture<'static, Result<(), JoinError>> + Send>;
 
 /// The watches of an engine while they are being created.
 struct Watches<'a> {
@@ -142,7 +177,7 @@ impl Watches<'_> {
     }
 
     /// Watches the custom resources of a kind, and prepares their controller.
-    fn watch_resources<K: Controlled>(&mut self) -> Resources<K> {
+    fn watch_resources<K: Controlled>(&mut self, own: fn(Contexts) -> K::Context) -> Resources<K> {
         let client = self.dependencies.watches.clone();
         let (objects, changes) = (self.objects.clone(), self.changes.clone());
         let follow = K::follow(self.dependencies.cluster_index.clone());
@@ -152,8 +187,9 @@ impl Watches<'_> {
         let cached = store.clone();
         self.listed.push(async move { cached.wait_until_ready().await.is_ok() }.boxed());
         let cached = store.clone();
-        self.controllers
-            .push(Box::new(move |lifecycle, cx| controller::run(cached, woken, lifecycle, cx).boxed()));
+        self.controllers.push(Box::new(move |lifecycle, all: Contexts| {
+            controller::run(cached, woken, lifecycle, all.shared.clone(), own(all)).boxed()
+        }));
         Resources { store, waker }
     }
 }
@@ -165,7 +201,10 @@ macro_rules! all_resources {
         written { $($_written:ident, $_type:ident, $name:ident;)+ }
         children { $($_child:ident, $field:ident;)+ }
     ) => {
-        Stores { $($name: $watches.watch_resources(),)+ $($field: $watches.watch_resources(),)+ }
+        Stores {
+            $($name: $watches.watch_resources(|all| all.$name),)+
+            $($field: $watches.watch_resources(|all| all.$field),)+
+        }
     };
 }
 
@@ -201,25 +240,44 @@ impl Engine {
         memories.include("objects", objects.clone());
         memories.include("neighbourhood", dependencies.cluster_index.clone());
         dependencies.metrics.memories().add(memories.clone());
-        let context = Arc::new(shared_context(dependencies, objects, stores, queue, memories));
+        let context = Arc::new(Context {
+            applier: Applier::new(dependencies.client.clone(), &memories),
+            events: Events::new(dependencies.client.clone()),
+            client: dependencies.client,
+            fence: dependencies.fence,
+            objects,
+            stores,
+            cluster_index: dependencies.cluster_index,
+            environment: dependencies.environment,
+            kubernetes: OnceCell::new(),
+            topology: dependencies.topology,
+            clock: Clock::start(),
+            server_clock: dependencies.server_clock,
+            metrics: dependencies.metrics,
+            backoffs: Backoffs::new(&memories),
+            statuses: Statuses::new(&memories),
+            queue,
+            memories,
+        });
+        let contexts = Contexts::new(&context);
         context.metrics.clusters().add(Watched {
             clusters: context.stores.clusters.store.clone(),
             cells: context.stores.cells.store.clone(),
             shards: context.stores.shards.store.clone(),
-            facts: context.shards.facts.clone(),
-            internal_certificates: context.clusters.certificate_expiry.clone(),
+            facts: contexts.shards.memory.facts.clone(),
+            internal_certificates: contexts.clusters.memory.certificate_expiry.clone(),
             complete: complete.clone(),
             fence: context.fence.clone(),
         });
-        watches.spawn(pass_on_changes(received, context.clone()));
-        Self { context, controllers, leading, complete, watches }
+        watches.spawn(pass_on_changes(received, contexts.shards.clone()));
+        Self { contexts, controllers, leading, complete, watches }
     }
 
     /// The caches, for admission.
     pub fn caches(&self) -> Caches {
         Caches {
-            stores: self.context.stores.clone(),
-            objects: self.context.objects.clone(),
+            stores: self.contexts.shared.stores.clone(),
+            objects: self.contexts.shared.objects.clone(),
             complete: self.complete.clone(),
             in_use: self.watches.in_use(),
         }
@@ -240,7 +298,7 @@ impl Engine {
         let lifecycle = Lifecycle { complete: self.complete, shutdown: finish.clone() };
         let mut controllers = JoinSet::new();
         for start in self.controllers {
-            controllers.spawn(start(lifecycle.clone(), self.context.clone()));
+            controllers.spawn(start(lifecycle.clone(), self.contexts.clone()));
         }
         tokio::select! {
             biased;
@@ -249,7 +307,7 @@ impl Engine {
             Some(ended) = controllers.join_next() => return Err(unexpected_end("a controller", ended.flatten())),
             Some(ended) = watches.join_next() => return Err(unexpected_end("a watch", ended)),
         }
-        self.context.shards.tasks.close();
+        self.contexts.shards.memory.tasks.close();
         let controllers = async {
             while let Some(ended) = controllers.join_next().await {
                 ended.flatten().context("a controller")?;
@@ -257,45 +315,11 @@ impl Engine {
             anyhow::Ok(())
         };
         let (ended, rewound) =
-            tokio::join!(controllers, timeout(REWIND_TIMEOUT, self.context.shards.tasks.wait()));
+            tokio::join!(controllers, timeout(REWIND_TIMEOUT, self.contexts.shards.memory.tasks.wait()));
         if rewound.is_err() {
             tracing::warn!("stopping during the rewind of an instance, which may have to be recreated");
         }
         ended
-    }
-}
-
-/// The state that all controllers share, with empty memories.
-fn shared_context(
-    dependencies: Dependencies,
-    objects: Arc<Objects>,
-    stores: Stores,
-    queue: PerObject<QueuedObject>,
-    memories: Memories,
-) -> Context {
-    Context {
-        clusters: cluster::Memory::new(&memories),
-        children: child::Memory::new(&memories),
-        shards: shard::Memory::new(&memories, stores.shards.waker.clone(), &dependencies.metrics),
-        applier: Applier::new(dependencies.client.clone(), &memories),
-        events: Events::new(dependencies.client.clone()),
-        client: dependencies.client,
-        fence: dependencies.fence,
-        objects,
-        stores,
-        cluster_index: dependencies.cluster_index,
-        environment: dependencies.environment,
-        kubernetes: OnceCell::new(),
-        topology: dependencies.topology,
-        clock: Clock::start(),
-        server_clock: dependencies.server_clock,
-        metrics: dependencies.metrics,
-        runtime: Memory {
-            backoffs: Backoffs::new(&memories),
-            statuses: Statuses::new(&memories),
-            queue,
-            memories,
-        },
     }
 }
 
@@ -317,7 +341,7 @@ async fn announce_completion(listed: Vec<BoxFuture<'static, bool>>, complete: Ca
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Handles each change of an object. If a pod ends, its backups are cancelled before any controller is triggered.
-async fn pass_on_changes(mut received: UnboundedReceiver<Change>, context: Arc<Context>) {
+async fn pass_on_changes(mut received: UnboundedReceiver<Change>, context: shard::Context) {
     let mut sweep = tokio::time::interval(SWEEP_INTERVAL);
     loop {
         tokio::select! {

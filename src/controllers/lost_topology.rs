@@ -7,12 +7,15 @@ use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiCell, MultiOrch, MultiShard};
 
-use super::child::topology;
-use super::runtime::context::Context;
+use super::child::{Context, ContextWith, topology};
 use crate::build::pooler_host;
 use crate::events::EventReason;
+use crate::memory::PerObject;
 use crate::status::Trouble;
 use crate::topology::desired::pooler_record;
+
+/// The times at which cells found their topology empty, until their statuses have them.
+pub type LostAt = PerObject<String>;
 
 /// Registers the poolers of these pods.
 pub async fn register_poolers(shard: &MultiShard, cx: &Context, pods: &[String]) -> Result<(), Trouble> {
@@ -45,9 +48,9 @@ pub async fn register_poolers(shard: &MultiShard, cx: &Context, pods: &[String])
 
 /// The last time at which a cell found the topology empty, and true if its status does not have that time yet. `is_lost`
 /// is true if it has just done so.
-pub fn note(cell: &MultiCell, cx: &Context, is_lost: bool) -> (Option<String>, bool) {
+pub fn note(cell: &MultiCell, cx: &ContextWith<LostAt>, is_lost: bool) -> (Option<String>, bool) {
     let stored = cell.status.as_ref().and_then(|status| status.topology_lost_at.clone());
-    let mut noted = cx.children.lost_topologies.lock();
+    let mut noted = cx.memory.lock();
     if is_lost {
         noted.insert(cell.uid_str().to_owned(), format!("{:.0}", cx.clock.now().0));
     }

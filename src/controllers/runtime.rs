@@ -14,18 +14,3 @@ pub mod stores;
 pub mod wake;
 
 mod work_queue;
-
-use self::backoff::Backoffs;
-use self::statuses::Statuses;
-use crate::memory::{Memories, PerObject};
-use crate::metrics::QueuedObject;
-
-/// The state about objects of every kind.
-pub struct Memory {
-    /// Registry of all state about objects, through which deleted objects are forgotten.
-    pub memories: Memories,
-    pub backoffs: Backoffs,
-    pub statuses: Statuses,
-    /// Objects that wait for their reconciliation.
-    pub queue: PerObject<QueuedObject>,
-}

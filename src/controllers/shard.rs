@@ -26,7 +26,6 @@ mod status;
 mod superuser;
 mod task;
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use multigres_crds::v1alpha1::{MultiShard, MultiShardStatus};
@@ -34,19 +33,21 @@ use multigres_planner::shard::decide;
 
 pub use self::memory::Memory;
 use self::status::Findings;
-use super::child::{Child, Pass, Report, StatusParts, TopologyRecord, own_fields, topology};
-use super::runtime::context::Context;
+use super::child::{
+    self, Child, ContextWith, Pass, Report, StatusParts, TopologyRecord, own_fields, topology,
+};
 use crate::observe::Change;
 use crate::status::{Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite};
 
-impl Child for MultiShard {
-    own_fields!(MultiShardStatus);
-    type Findings = Findings;
+pub type Context = ContextWith<Memory>;
 
-    async fn pass(&self, cx: &Arc<Context>, pass: &mut Pass<'_>) -> (Findings, Report) {
+impl Child for MultiShard {
+    own_fields!(MultiShardStatus, Findings, Memory);
+
+    async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Findings, Report) {
         let mut seen = observe::observe(self, cx, pass.built).await;
-        let decision = cx.shards.with(self, |known| decide(&mut seen.state, &mut known.planner));
+        let decision = cx.memory.with(self, |known| decide(&mut seen.state, &mut known.planner));
         let done = act::act(self, cx, pass, &mut seen, &decision).await;
         status::report(self, cx, seen, decision, done).await
     }
@@ -60,7 +61,7 @@ impl Child for MultiShard {
         self.spec.database_record.is_some().then_some(record)
     }
 
-    async fn remove_record(&self, cx: &Context, global: &Access) -> Result<(), Error> {
+    async fn remove_record(&self, cx: &child::Context, global: &Access) -> Result<(), Error> {
         cx.topology.remove_database(global, &self.spec).await
     }
 
@@ -68,7 +69,7 @@ impl Child for MultiShard {
         import::release_source(self, cx, waited).await
     }
 
-    async fn ensure_record(&self, cx: &Context) -> Result<RecordWrite, Trouble> {
+    async fn ensure_record(&self, cx: &child::Context) -> Result<RecordWrite, Trouble> {
         let global = topology::access(cx, self, &self.spec.global_topology).await?;
         topology::written(cx.topology.ensure_database(&global, &self.spec).await)
     }
@@ -77,6 +78,6 @@ impl Child for MultiShard {
 /// Handles a change of an object before any controller is triggered. If a pod ends, the backups that need it are
 /// cancelled.
 pub fn on_change(cx: &Context, change: &Change) {
-    cx.shards.backups.on_change(change);
-    cx.shards.readiness.on_change(change, cx.clock.moment());
+    cx.memory.backups.on_change(change);
+    cx.memory.readiness.on_change(change, cx.clock.moment());
 }

@@ -11,10 +11,10 @@ use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
 
 use super::child::{
-    Child, Pass, Report, StatusParts, TopologyRecord, own_fields, roots, startup_secrets, topology,
+    Child, Context, ContextWith, Pass, Report, StatusParts, TopologyRecord, own_fields, roots,
+    startup_secrets, topology,
 };
-use super::lost_topology;
-use super::runtime::context::Context;
+use super::lost_topology::{self, LostAt};
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use crate::build::{Build, Manifest, renewed};
 use crate::observe::ObjectKey;
@@ -22,10 +22,9 @@ use crate::status::{Requirement, Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite};
 
 impl Child for MultiAdmin {
-    own_fields!(MultiAdminStatus);
-    type Findings = ();
+    own_fields!(MultiAdminStatus, (), ());
 
-    async fn pass(&self, cx: &Arc<Context>, pass: &mut Pass<'_>) -> ((), Report) {
+    async fn pass(&self, cx: &ContextWith<()>, pass: &mut Pass<'_>) -> ((), Report) {
         pass.apply(self, cx).await;
         ((), Report::default())
     }
@@ -44,10 +43,9 @@ impl Child for MultiAdmin {
 }
 
 impl Child for MultiOrch {
-    own_fields!(MultiOrchStatus);
-    type Findings = ();
+    own_fields!(MultiOrchStatus, (), ());
 
-    async fn pass(&self, cx: &Arc<Context>, pass: &mut Pass<'_>) -> ((), Report) {
+    async fn pass(&self, cx: &ContextWith<()>, pass: &mut Pass<'_>) -> ((), Report) {
         if let Some(time) = lost_topology::lost_at(self, cx) {
             for manifest in &mut pass.wanted.manifests {
                 manifest.annotate_template(renewed::TOPOLOGY, &time);
@@ -95,8 +93,7 @@ pub struct CellFindings {
 }
 
 impl Child for MultiCell {
-    own_fields!(MultiCellStatus);
-    type Findings = CellFindings;
+    own_fields!(MultiCellStatus, CellFindings, LostAt);
 
     /// The budget of autoscaled gateways follows their number. No autoscaler starts a Deployment without pods.
     fn manifests(&self, cx: &Context) -> Vec<Manifest> {
@@ -111,7 +108,7 @@ impl Child for MultiCell {
         cell.build(&cx.environment)
     }
 
-    async fn pass(&self, cx: &Arc<Context>, pass: &mut Pass<'_>) -> (CellFindings, Report) {
+    async fn pass(&self, cx: &ContextWith<LostAt>, pass: &mut Pass<'_>) -> (CellFindings, Report) {
         let has_run = !self.awaits_record(cx);
         pass.apply(self, cx).await;
         let (topology_lost_at, is_pending) =

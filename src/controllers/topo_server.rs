@@ -4,7 +4,6 @@ mod observation;
 mod status;
 
 use std::ops::Range;
-use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::api::{Api, ApiResource};
@@ -16,8 +15,7 @@ use multigres_planner::etcd::{Bootstrap, MemberAction, MemberChange, quorum};
 
 use self::observation::{EtcdObservation, MOST_MEMBERS, access, observe};
 use super::child::termination::terminates;
-use super::child::{Child, Pass, Report, StatusParts, own_fields, topology};
-use super::runtime::context::Context;
+use super::child::{Child, Context, ContextWith, Pass, Report, StatusParts, own_fields, topology};
 use crate::build::{self, Build};
 use crate::client::evict;
 use crate::events::EventReason;
@@ -38,10 +36,9 @@ pub struct Findings {
 }
 
 impl Child for TopoServer {
-    own_fields!(TopoServerStatus);
-    type Findings = Findings;
+    own_fields!(TopoServerStatus, Findings, ());
 
-    async fn pass(&self, cx: &Arc<Context>, pass: &mut Pass<'_>) -> (Findings, Report) {
+    async fn pass(&self, cx: &ContextWith<()>, pass: &mut Pass<'_>) -> (Findings, Report) {
         if self.spec.paused {
             let TopoServerStatus { formed, members, .. } = self.status.clone().unwrap_or_default();
             return (Findings { formed, members, ..Findings::default() }, Report::default());

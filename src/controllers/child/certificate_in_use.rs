@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 
 use multigres_crds::v1alpha1::StringMap;
 
-use crate::controllers::runtime::context::Context;
+use super::Context;
 
 /// Creation time of the oldest instance with these labels.
 pub fn oldest_instance(cx: &Context, namespace: &str, labels: &StringMap) -> Option<SystemTime> {

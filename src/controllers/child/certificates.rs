@@ -6,8 +6,8 @@ use k8s_openapi::api::core::v1::Secret;
 use multigres_certs::SecretData;
 use multigres_planner::Reason;
 
+use super::Context;
 use crate::apply::OwnerReference;
-use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 

@@ -14,10 +14,9 @@ use multigres_crds::kind::StoredObject;
 use multigres_planner::Reason;
 use serde_json::json;
 
-use super::{Child, topology};
+use super::{Child, Context, ContextWith, topology};
 use crate::api_error;
 use crate::apply::patch_params;
-use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::status::Trouble;
 
@@ -60,19 +59,19 @@ pub enum Finalization {
 }
 
 /// Removes the record of a child that is being deleted, if possible, and then the finalizer.
-pub async fn finalize<K: Child>(child: &K, cx: &Context) -> Finalization {
+pub async fn finalize<K: Child>(child: &K, cx: &ContextWith<K::Memory>) -> Finalization {
     if !has_finalizer(child) && !has(child, IMPORT_FINALIZER) {
         return Finalization::Done;
     }
     let (uid, now) = (child.uid_str(), cx.clock.moment());
-    let is_first = !cx.children.deletions.contains(uid);
-    let waited = now.since(*cx.children.deletions.lock().entry(uid.to_owned()).or_insert(now));
+    let is_first = !cx.memory.deletions.contains(uid);
+    let waited = now.since(*cx.memory.deletions.lock().entry(uid.to_owned()).or_insert(now));
     if has(child, IMPORT_FINALIZER) {
         // The status has the name of the slot, so it is not written meanwhile.
         if child.release_source(cx, waited).await
             && remove(child, cx, IMPORT_FINALIZER).await == Finalization::Done
         {
-            cx.children.deletions.remove(uid);
+            cx.memory.deletions.remove(uid);
         }
         return Finalization::Again;
     }

@@ -7,11 +7,10 @@ use kube::Resource;
 use kube::api::ApiResource;
 use multigres_crds::labels::{self, Component};
 
-use super::volumes;
 use super::wanted::Wanted;
+use super::{Context, volumes};
 use crate::apply::{Applied, ApplyError, Outcome, OwnerReference, Version};
 use crate::build::Manifest;
-use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -88,7 +87,7 @@ where
         }
     }
     // The Event of a cluster already announces its new children.
-    if created > 0 && !(created == total && cx.runtime.statuses.is_new_child(owner)) {
+    if created > 0 && !(created == total && cx.statuses.is_new_child(owner)) {
         let (about, note) = (owner.object_ref(&()), format!("Created {created} of {total} objects"));
         if created == total {
             cx.events.once(&about, EventReason::Created, note).await;

@@ -14,11 +14,10 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{READY, StringMap, condition};
 use serde::de::DeserializeOwned;
 
-use super::{Child, Report};
+use super::{Child, Context, Report};
 use crate::api_error;
 use crate::build::{Manifest, job};
 use crate::cluster_domain;
-use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::intervals::POLL_INTERVAL;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::obstacle::{self, Obstacle};
@@ -43,7 +42,7 @@ struct Waiting {
 
 /// Adds the first obstacle of the child's pods to its report.
 pub async fn report_obstacle<K: Child>(child: &K, cx: &Context, built: &[Manifest], report: &mut Report) {
-    let (uid, memory) = (child.uid_str(), &cx.children.obstacles);
+    let (uid, memory) = (child.uid_str(), &cx.memory.obstacles);
     let workloads = built.iter().filter_map(|manifest| waiting_workload(cx, manifest));
     let waiting: Vec<Waiting> = workloads.chain(waiting_restore(cx, uid)).collect();
     if !waiting.is_empty() {

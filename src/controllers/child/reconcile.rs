@@ -14,9 +14,9 @@ use super::objects::{Application, apply, prune_objects};
 use super::roots::{self, Standing};
 use super::volumes::retention::Holder;
 use super::wanted::Wanted;
-use super::{Child, Report, StatusParts, pods, startup_secrets};
+use super::{Child, Context, ContextWith, Report, StatusParts, pods, startup_secrets};
 use crate::build::Manifest;
-use crate::controllers::runtime::context::{Context, Error};
+use crate::controllers::runtime::context::Error;
 use crate::controllers::runtime::controller::Controlled;
 use crate::controllers::runtime::intervals::cache_poll;
 use crate::events::EventReason;
@@ -25,7 +25,9 @@ use crate::status::{Circumstances, ConditionState, Survey, Trouble, child_condit
 use crate::topology::RecordWrite;
 
 impl<K: Child> Controlled for K {
-    async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
+    type Context = ContextWith<K::Memory>;
+
+    async fn reconcile(self: Arc<Self>, cx: Self::Context) -> Result<Option<Duration>, Error> {
         reconcile(self.as_ref(), &cx).await
     }
 }
@@ -79,7 +81,7 @@ impl Pass<'_> {
     }
 }
 
-async fn reconcile<K: Child>(child: &K, cx: &Arc<Context>) -> Result<Option<Duration>, Error> {
+async fn reconcile<K: Child>(child: &K, cx: &ContextWith<K::Memory>) -> Result<Option<Duration>, Error> {
     if child.meta().deletion_timestamp.is_some() {
         return finalize(child, cx).await;
     }
@@ -122,7 +124,7 @@ async fn reconcile<K: Child>(child: &K, cx: &Arc<Context>) -> Result<Option<Dura
 
 /// Removes the topology record and the finalizer of a child that is being deleted. Garbage collection deletes its
 /// objects, also without the operator.
-async fn finalize<K: Child>(child: &K, cx: &Context) -> Result<Option<Duration>, Error> {
+async fn finalize<K: Child>(child: &K, cx: &ContextWith<K::Memory>) -> Result<Option<Duration>, Error> {
     match finalizer::finalize(child, cx).await {
         Finalization::Done => Ok(None),
         Finalization::Again => Ok(Some(finalizer::RETRY_INTERVAL)),

@@ -5,8 +5,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::TopologyReference;
 use multigres_planner::Reason;
 
-use super::{Child, finalizer, tenant, topology};
-use crate::controllers::runtime::context::Context;
+use super::{Child, Context, finalizer, tenant, topology};
 use crate::status::Trouble;
 
 /// The rights of a child in its roots.
@@ -43,9 +42,9 @@ pub async fn claim<K: Child>(child: &K, cx: &Context) -> Standing {
         };
         let Err(trouble) = result else { continue };
         if trouble.reason == Reason::ForeignTopology {
-            cx.children.foreign_roots.insert(uid, trouble.clone());
+            cx.memory.foreign_roots.insert(uid, trouble.clone());
         }
-        if let Some(foreign) = cx.children.foreign_roots.get(uid) {
+        if let Some(foreign) = cx.memory.foreign_roots.get(uid) {
             return Standing::Stopped(foreign);
         }
         // The first pods would register wherever the root leads. An etcd in the namespace may start together with them.
@@ -56,13 +55,13 @@ pub async fn claim<K: Child>(child: &K, cx: &Context) -> Standing {
             return Standing::Unverified(trouble);
         }
     }
-    cx.children.foreign_roots.remove(uid);
+    cx.memory.foreign_roots.remove(uid);
     Standing::Owner
 }
 
 /// The problem if the last check found that a root of a child belongs to another cluster.
 pub fn foreign(child: &impl Child, cx: &Context) -> Option<Trouble> {
-    cx.children.foreign_roots.get(child.uid_str())
+    cx.memory.foreign_roots.get(child.uid_str())
 }
 
 async fn claim_root<K: Child>(

@@ -14,10 +14,10 @@ use multigres_planner::Reason;
 use rand::Rng;
 use rand::distr::Alphanumeric;
 
+use super::Context;
 use crate::api_error;
 use crate::apply::{Applied, ApplyError, Cached, OwnerReference};
 use crate::build::{Manifest, direct};
-use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 
@@ -45,10 +45,10 @@ pub fn may_exist(object: &impl StoredObject, cx: &Context, name: &str) -> bool {
 
 /// Digest of the shard's generation, its direct addresses and their authority, and the versions of these Secrets. None if one of them is not
 /// cached, so that it must be read.
-pub fn secrets_digest(shard: &MultiShard, cx: &Context, names: &[String]) -> Option<u64> {
+pub fn secrets_digest(shard: &MultiShard, cx: &Context, ca: Option<&str>, names: &[String]) -> Option<u64> {
     let namespace = shard.namespace_str();
     let mut hasher = DefaultHasher::new();
-    (shard.metadata.generation, direct::hosts(shard), cx.shards.authority(shard)).hash(&mut hasher);
+    (shard.metadata.generation, direct::hosts(shard), ca).hash(&mut hasher);
     for name in names {
         cx.objects.get(&ObjectKey::new("Secret", namespace, name))?.content.hash(&mut hasher);
     }

@@ -17,8 +17,7 @@ use multigres_planner::Reason;
 use multigres_planner::logins::secret_digest;
 
 use self::memory::{ReadSecrets, Reading};
-use super::{Child, Report, secrets, window};
-use crate::controllers::runtime::context::Context;
+use super::{Child, Context, Report, secrets, window};
 use crate::controllers::runtime::intervals::FAST_POLL_INTERVAL;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
@@ -51,7 +50,7 @@ pub async fn certificate(cell: &MultiCell, cx: &Context, report: &mut Report) ->
         "gateways are replaced, so that clients see the new certificate",
     ));
     let reading =
-        check(cell, cx, &cx.children.read_secrets, &tls.secret_ref.name, before, event, of_certificate).await;
+        check(cell, cx, &cx.memory.read_secrets, &tls.secret_ref.name, before, event, of_certificate).await;
     let now = SystemTime::from(cx.clock.now().0);
     let ending = reading.as_ref().filter(|reading| reading.warns_from.is_some_and(|from| from <= now));
     report.conditions.extend(ending.and_then(|reading| expiring(&reading.secret)));
@@ -87,7 +86,7 @@ pub async fn bucket_credentials(shard: &MultiShard, cx: &Context) -> Option<Read
         "instances are replaced one at a time, so that backups use the new credentials"
     };
     let event = Some((EventReason::CredentialsChanged, effect));
-    let reading = check(shard, cx, &cx.children.read_secrets, &secret.name, before, event, of_bucket).await;
+    let reading = check(shard, cx, &cx.memory.read_secrets, &secret.name, before, event, of_bucket).await;
     reading.map(|reading| reading.secret).or_else(|| before.cloned())
 }
 
@@ -107,7 +106,7 @@ pub async fn internal_certificate<K: Child>(
                 EventReason::CertificateRenewed,
                 "pods are replaced, so that they present the new certificate",
             ));
-            check(child, cx, &cx.children.internal_secrets, &secret.name, before, event, of_components).await
+            check(child, cx, &cx.memory.internal_secrets, &secret.name, before, event, of_components).await
         }
         None => None,
     };

@@ -11,8 +11,8 @@ use multigres_crds::labels;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
 
+use super::Context;
 use crate::api_error;
-use crate::controllers::runtime::context::Context;
 use crate::observe::{ObjectKey, Objects};
 use crate::status::Trouble;
 use crate::topology::{Pods, Tenant};

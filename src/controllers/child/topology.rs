@@ -9,9 +9,8 @@ use multigres_crds::names;
 use multigres_crds::v1alpha1::{LocalObjectReference, MultiShard, TopologyReference, TopologyTls, Truth};
 use multigres_planner::Reason;
 
-use super::secrets;
 use super::tenant::{self, InCluster};
-use crate::controllers::runtime::context::Context;
+use super::{Context, secrets};
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 use crate::topology::{Access, ClientCredentials, ComponentTls, Error};
@@ -100,18 +99,18 @@ fn out_of_space(address: &str) -> Trouble {
 async fn secret(cx: &Context, object: &impl Resource, name: &str) -> Result<Secret, Trouble> {
     let Some(seen) = cx.objects.get(&ObjectKey::new("Secret", object.namespace_str(), name)) else {
         let cluster = cluster_uid(object);
-        if let Some(recent) = cx.children.user_secrets.get(cluster, name, cx.clock.moment()) {
+        if let Some(recent) = cx.memory.user_secrets.get(cluster, name, cx.clock.moment()) {
             return recent;
         }
         let result = read(cx, object, name).await;
-        cx.children.user_secrets.record(cluster, name, &result, cx.clock.moment());
+        cx.memory.user_secrets.record(cluster, name, &result, cx.clock.moment());
         return result;
     };
-    if let Some(known) = cx.children.credential_secrets.get(&seen) {
+    if let Some(known) = cx.memory.credential_secrets.get(&seen) {
         return Ok(known);
     }
     let secret = read(cx, object, name).await?;
-    cx.children.credential_secrets.record(&secret);
+    cx.memory.credential_secrets.record(&secret);
     Ok(secret)
 }
 
@@ -123,7 +122,7 @@ async fn read(cx: &Context, object: &impl Resource, name: &str) -> Result<Secret
 
 /// Lets the Secrets of users be read again, because a server that does not answer may have new certificates.
 pub fn forget_credentials(cx: &Context, object: &impl Resource) {
-    cx.children.user_secrets.forget(cluster_uid(object));
+    cx.memory.user_secrets.forget(cluster_uid(object));
 }
 
 /// The uid of the cluster that controls an object, or that of the object itself.

@@ -21,10 +21,10 @@ use multigres_planner::Reason;
 use multigres_planner::shard::Growth;
 use serde_json::json;
 
+use super::Context;
 use crate::api_error;
 use crate::apply::patch_params;
 use crate::build::{DATA, Manifest};
-use crate::controllers::runtime::context::Context;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
 
@@ -162,8 +162,7 @@ pub fn are_new(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> bool
 
 /// True if Kubernetes starts no instance of a new shard, and none has ever had a volume. The topology may not run either.
 pub fn were_never_used(shard: &MultiShard, cx: &Context) -> bool {
-    let is_held_up =
-        cx.children.obstacles.get(shard.uid_str()).is_some_and(|(_, obstacle)| obstacle.is_some());
+    let is_held_up = cx.memory.obstacles.get(shard.uid_str()).is_some_and(|(_, obstacle)| obstacle.is_some());
     // A restarted operator does not know the obstacle yet.
     let is_said = shard.status.as_ref().is_some_and(|status| status.initialized == Truth::False);
     (is_held_up || is_said)

@@ -6,7 +6,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::resolve::ChildType;
 use multigres_crds::v1alpha1::ReadSecret;
 
-use crate::controllers::runtime::context::Context;
+use super::Context;
 
 /// Time for which a certificate must outlast the start of a window, so that its renewal may wait for it.
 const MARGIN: SignedDuration = SignedDuration::from_hours(7 * 24);

@@ -15,7 +15,7 @@ use multigres_crds::resolve::{self, Children};
 use multigres_crds::v1alpha1::{MultiOrch, MultiShard, MultigresCluster, READY, Truth, condition};
 use multigres_planner::Reason;
 
-use crate::controllers::runtime::context::Context;
+use super::Context;
 use crate::controllers::runtime::stores::find;
 use crate::controllers::shard::restore;
 use crate::events::EventReason;
@@ -84,7 +84,7 @@ async fn limit(
     shards: &[&MultiShard],
 ) -> Option<Duration> {
     let live = find(&cx.stores.orch, Some(desired));
-    if live.as_ref().is_some_and(|live| cx.clusters.bring_ups.contains(live.uid_str())) {
+    if live.as_ref().is_some_and(|live| cx.memory.bring_ups.contains(live.uid_str())) {
         return None;
     }
     let managed = resolve::section_is_managed(&cluster.spec, ChildKind::MultiShard);
@@ -95,7 +95,7 @@ async fn limit(
             BRING_UP_TIMEOUT.saturating_sub(seen.age.unwrap_or_default()).max(Duration::from_secs(1)),
         );
     }
-    let ends = |live: MultiOrch| cx.clusters.bring_ups.insert(live.uid_str(), ()).is_none();
+    let ends = |live: MultiOrch| cx.memory.bring_ups.insert(live.uid_str(), ()).is_none();
     if live.filter(|live| live.spec.bring_up_cell.is_some()).is_some_and(ends) {
         let why =
             if seen.joined { "all instances have joined" } else { "not all instances have joined in time" };

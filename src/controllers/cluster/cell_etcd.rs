@@ -9,8 +9,8 @@ use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec, MultigresCluster};
 use multigres_crds::{address, labels, names, resolve};
 use multigres_planner::Reason;
 
+use super::Context;
 use crate::controllers::child::topology;
-use crate::controllers::runtime::context::Context;
 use crate::controllers::stateless::registered_in;
 use crate::status::Trouble;
 use crate::topology::Error;

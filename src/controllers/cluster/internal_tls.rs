@@ -12,10 +12,10 @@ use multigres_crds::v1alpha1::{MultigresCluster, TopoServer};
 use multigres_crds::{labels, names, resolve, with_child_type};
 use multigres_planner::Reason;
 
+use super::Context;
 use crate::apply::OwnerReference;
 use crate::build::internal_tls as build;
 use crate::controllers::child::{Child, certificate_in_use, certificates, secrets, startup_secrets};
-use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 
@@ -31,7 +31,7 @@ pub async fn ensure(cluster: &MultigresCluster, held: &[TopoServer], cx: &Contex
     let intervals = keys.each_ref().map(|key| certificates::interval(cx, &owner, key));
     let peers = build::all_peers(cluster, held, &cx.environment);
     let (now, time) = (cx.clock.moment(), SystemTime::from(cx.clock.now().0));
-    let (known, checked) = cx.clusters.with(cluster, |known| known.internal_tls.clone()).unzip();
+    let (known, checked) = cx.memory.with(cluster, |known| known.internal_tls.clone()).unzip();
     let known = known.unwrap_or_default();
     // A valid certificate lacks the names of an etcd that a cell has just got.
     let stays = || peers.renew_apart(&known, false, time).is_ok_and(|next| next == known);
@@ -40,7 +40,7 @@ pub async fn ensure(cluster: &MultigresCluster, held: &[TopoServer], cx: &Contex
     let note = |secrets: &PeerSecrets| {
         if let Some(stored) = peers.expiry(&secrets.shared) {
             let expiry = certificate_in_use::expiry(stored, oldest, cx.environment.internal_lifetime);
-            cx.clusters.certificate_expiry.insert(&owner.uid, expiry);
+            cx.memory.certificate_expiry.insert(&owner.uid, expiry);
         }
     };
     if !now.is_due(checked, intervals[0].min(intervals[1])) && stays() {
@@ -64,7 +64,7 @@ pub async fn ensure(cluster: &MultigresCluster, held: &[TopoServer], cx: &Contex
     if renewed != stored {
         tracing::info!(secret = names[1], "wrote the certificate of the components");
     }
-    cx.clusters.with(cluster, |known| known.internal_tls = Some((renewed, now)));
+    cx.memory.with(cluster, |known| known.internal_tls = Some((renewed, now)));
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use std::mem;
 
 use multigres_crds::v1alpha1::{MultiShard, Unit};
 
-use crate::controllers::runtime::context::Context;
+use super::Context;
 use crate::controllers::runtime::stores::find;
 
 /// Leaves the lead of each database where it is, until the next leading shard is initialized.

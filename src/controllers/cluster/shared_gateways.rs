@@ -18,9 +18,9 @@ use multigres_crds::{defaults, resolve};
 use multigres_planner::Reason;
 use multigres_webhooks::report::quote;
 
+use super::Context;
 use crate::api_error;
 use crate::controllers::child::topology;
-use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use crate::events::EventReason;
 use crate::observe::Observed;
@@ -113,7 +113,7 @@ impl Tenants {
 /// left.
 pub async fn reconcile(cluster: &MultigresCluster, cx: &Context, shards: &[MultiShard]) -> Sharing {
     let tenants = Tenants::of(cluster, cx, shards);
-    let set_clean = |generation| cx.clusters.with(cluster, |known| known.clean_root = generation);
+    let set_clean = |generation| cx.memory.with(cluster, |known| known.clean_root = generation);
     let generation = cluster.metadata.generation.unwrap_or_default();
     let is_paused = cluster.spec.paused == Some(true);
     let result = match tenants.step() {
@@ -130,7 +130,7 @@ pub async fn reconcile(cluster: &MultigresCluster, cx: &Context, shards: &[Multi
         }
         // The cached status may not show yet that this is done.
         Step::CleanUp | Step::Look
-            if cx.clusters.with(cluster, |known| known.clean_root) == Some(generation) =>
+            if cx.memory.with(cluster, |known| known.clean_root) == Some(generation) =>
         {
             Ok(true)
         }

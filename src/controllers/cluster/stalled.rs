@@ -4,13 +4,13 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::Resource;
 use multigres_crds::v1alpha1::{MultigresCluster, STALLED, condition};
 
-use crate::controllers::runtime::context::Context;
+use super::Context;
 use crate::events::EventReason;
 
 /// Publishes an Event if the new conditions differ from the recorded ones.
 pub async fn publish(cluster: &MultigresCluster, cx: &Context, recorded: &[Condition], now: &[Condition]) {
     let reason = |conditions| stalled(conditions).map(|condition: &Condition| condition.reason.as_str());
-    if !cx.clusters.with(cluster, |known| known.stall.is_news(reason(recorded), reason(now))) {
+    if !cx.memory.with(cluster, |known| known.stall.is_news(reason(recorded), reason(now))) {
         return;
     }
     let about = cluster.object_ref(&());

@@ -5,8 +5,8 @@ use multigres_crds::resolve;
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster, Retention};
 use serde_json::{Value, json};
 
+use super::Context;
 use crate::controllers::child::volumes::retention::Holder;
-use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 

@@ -19,9 +19,8 @@ use multigres_crds::v1alpha1::{
 use multigres_crds::{children_by, labels};
 use multigres_webhooks::knowledge::impact::{Severity, readable};
 
-use super::kept_parts;
+use super::{Context, kept_parts};
 use crate::build::Environment;
-use crate::controllers::runtime::context::Context;
 use crate::impact::{ImpactCalculator, adopt};
 
 /// Replaces the desired children by those that may be applied now, and returns the status of the changes.

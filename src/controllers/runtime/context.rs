@@ -1,5 +1,6 @@
 //! The clients and caches that all controllers share.
 
+use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,23 +12,24 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
+use super::backoff::Backoffs;
 use super::intervals::{RESYNC_INTERVAL, retry};
-use super::statuses::printable;
+use super::statuses::{Statuses, printable};
 use super::stores::Stores;
 use crate::api_error;
 use crate::apply::{Applier, ApplyError, Outcome, OwnerReference, patch_params};
 use crate::build::Environment;
 use crate::client::{ServerClock, timed_out};
 use crate::clock::Clock;
-use crate::controllers::{child, cluster, runtime, shard};
 use crate::election::Fence;
 use crate::events::Events;
-use crate::metrics::Metrics;
+use crate::memory::{Memories, PerObject};
+use crate::metrics::{Metrics, QueuedObject};
 use crate::observe::{Change, ClusterIndex, ObjectKey, Objects, Observed, Received};
 use crate::status::{Trouble, is_starting};
 use crate::topology::Topology;
 
-/// The clients and caches that all controllers share, and the memory of each.
+/// The clients and caches that all controllers share.
 pub struct Context {
     /// The API server, as the operator.
     pub client: Client,
@@ -55,10 +57,32 @@ pub struct Context {
     pub events: Events,
     /// The metrics.
     pub metrics: Arc<Metrics>,
-    pub(crate) runtime: runtime::Memory,
-    pub(crate) clusters: cluster::Memory,
-    pub(crate) children: child::Memory,
-    pub(crate) shards: shard::Memory,
+    /// Registry of all state about objects, through which deleted objects are forgotten.
+    pub(crate) memories: Memories,
+    pub(crate) backoffs: Backoffs,
+    pub(crate) statuses: Statuses,
+    /// Objects that wait for their reconciliation.
+    pub(crate) queue: PerObject<QueuedObject>,
+}
+
+/// A context with the memory of one more layer of controllers. The layers below get `base`, and never see this memory.
+pub struct Layer<C, M> {
+    base: C,
+    pub memory: M,
+}
+
+impl<C: Clone, M> Layer<C, M> {
+    pub fn over(base: &C, memory: M) -> Arc<Self> {
+        Arc::new(Self { base: base.clone(), memory })
+    }
+}
+
+impl<C, M> Deref for Layer<C, M> {
+    type Target = C;
+
+    fn deref(&self) -> &C {
+        &self.base
+    }
 }
 
 /// Field manager of status writes, separate from that of other writes.
@@ -80,7 +104,7 @@ impl Context {
     pub fn forget_gone(&self, change: &Change) {
         let Some(before) = &change.before else { return };
         if change.after.as_ref().is_none_or(|after| after.uid != before.uid) {
-            self.runtime.memories.forget(&before.uid);
+            self.memories.forget(&before.uid);
             if let Some(owner) = &before.owner {
                 self.applier.record_loss(&owner.uid);
             }
@@ -90,7 +114,7 @@ impl Context {
     /// Forgets all objects that no longer exist.
     pub fn sweep(&self) {
         let existing = self.objects.uids();
-        self.runtime.memories.sweep(|uid| existing.contains(uid));
+        self.memories.sweep(|uid| existing.contains(uid));
     }
 
     /// The cached state of an object. The status of a workload is ignored if it may be older than our last write.
@@ -132,13 +156,13 @@ impl Context {
     {
         let uid = object.uid_str();
         let (before, status) = (before.map_or(Value::Null, printable), printable(status));
-        if before == status && self.runtime.statuses.last_is(uid, &status) {
-            self.runtime.statuses.record_current(uid);
+        if before == status && self.statuses.last_is(uid, &status) {
+            self.statuses.record_current(uid);
             return Ok(None);
         }
-        let can_wait = self.runtime.statuses.can_wait(uid, &before, &status)
-            || self.is_first_of_start(object, &before, &status);
-        if can_wait && let Some(wait) = self.runtime.statuses.delay(uid) {
+        let can_wait =
+            self.statuses.can_wait(uid, &before, &status) || self.is_first_of_start(object, &before, &status);
+        if can_wait && let Some(wait) = self.statuses.delay(uid) {
             return Ok(Some(wait));
         }
         let (name, namespace) = (object.name_any(), object.namespace_str());
@@ -155,7 +179,7 @@ impl Context {
             Err(kube::Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(None),
             Err(error) => Err(Error::Status(name, Box::new(error))),
             Ok(_) => {
-                self.runtime.statuses.record_written(uid, &status);
+                self.statuses.record_written(uid, &status);
                 Ok(None)
             }
         }
@@ -165,7 +189,7 @@ impl Context {
     /// cluster says the same. Often the pods are ready in time, and a single write is enough.
     fn is_first_of_start<K: Resource>(&self, child: &K, before: &Value, status: &Value) -> bool {
         // The API server creates objects with a status without conditions.
-        before["conditions"].is_null() && self.runtime.statuses.is_new_child(child) && is_starting(status)
+        before["conditions"].is_null() && self.statuses.is_new_child(child) && is_starting(status)
     }
 
     /// Time until the next reconciliation: a retry after problems, which are counted, and the next poll otherwise.
@@ -177,11 +201,11 @@ impl Context {
         next_poll: Option<Duration>,
     ) -> Duration {
         let Some(trouble) = troubles.first() else {
-            self.runtime.backoffs.reset(uid);
+            self.backoffs.reset(uid);
             return next_poll.unwrap_or(RESYNC_INTERVAL);
         };
         self.metrics.failed(kind.as_str(), trouble.reason.as_str());
-        retry(self.runtime.backoffs.next(uid), next_poll)
+        retry(self.backoffs.next(uid), next_poll)
     }
 }
 

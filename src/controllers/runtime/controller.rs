@@ -35,11 +35,14 @@ const DEBOUNCE: Duration = Duration::from_millis(20);
 pub trait Controlled:
     HasKind + Resource<Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned + Send + Sync + 'static
 {
+    /// The shared context, with the memory of this controller.
+    type Context: Clone + Send + Sync + 'static;
+
     /// Reconciles the object, and writes its status. Returns the time until the next reconciliation, or None if only
     /// a change needs another one.
     fn reconcile(
         self: Arc<Self>,
-        cx: Arc<Context>,
+        cx: Self::Context,
     ) -> impl Future<Output = Result<Option<Duration>, Error>> + Send + 'static;
 
     /// Returns a function that receives each watch event of the kind before any controller is triggered by it.
@@ -64,6 +67,7 @@ pub async fn run<K: Controlled>(
     woken: UnboundedReceiver<ObjectKey>,
     lifecycle: Lifecycle,
     context: Arc<Context>,
+    own: K::Context,
 ) -> Result<(), JoinError> {
     tokio::select! {
         () = lifecycle.complete.cancelled() => {}
@@ -72,7 +76,9 @@ pub async fn run<K: Controlled>(
     let (scheduler, requeued) = unbounded();
     let woken = woken.map(|message| ScheduleRequest { message, run_at: Instant::now() });
     let mut due = pin!(debounced_scheduler(stream::select(woken, requeued), DEBOUNCE));
-    let mut controller = Controller::new(store, scheduler, context);
+    let (queue, groups) = (WorkQueue::default(), PerObject::new(&context.memories, "queue groups"));
+    let mut controller =
+        Controller { store, queue, groups, running: JoinSet::new(), scheduler, context, own };
     // This replica has just become the leader, so it reconciles every object first.
     controller.add_all();
     loop {
@@ -96,6 +102,7 @@ struct Controller<K: Controlled> {
     /// Requests reconciliations at a later time.
     scheduler: UnboundedSender<ScheduleRequest<ObjectKey>>,
     context: Arc<Context>,
+    own: K::Context,
 }
 
 /// A reconciliation that has ended.
@@ -108,15 +115,6 @@ struct Reconciled {
 }
 
 impl<K: Controlled> Controller<K> {
-    fn new(
-        store: Store<K>,
-        scheduler: UnboundedSender<ScheduleRequest<ObjectKey>>,
-        context: Arc<Context>,
-    ) -> Self {
-        let groups = PerObject::new(&context.runtime.memories, "queue groups");
-        Self { store, queue: WorkQueue::default(), groups, running: JoinSet::new(), scheduler, context }
-    }
-
     fn cached(&self, key: &ObjectKey) -> Option<Arc<K>> {
         self.store.get(&ObjectRef::new(&key.name).within(&key.namespace))
     }
@@ -124,7 +122,7 @@ impl<K: Controlled> Controller<K> {
     /// Adds all objects to the queue, and starts with the first ones.
     fn add_all(&mut self) {
         for object in self.store.state() {
-            self.context.runtime.queue.enqueue(K::KIND, object.uid_str());
+            self.context.queue.enqueue(K::KIND, object.uid_str());
             self.queue.add(ObjectKey::of(&*object), Group::New);
         }
         self.start_waiting();
@@ -141,7 +139,7 @@ impl<K: Controlled> Controller<K> {
     fn start_waiting(&mut self) {
         while let Some(key) = self.queue.start_next() {
             if let Some(object) = self.cached(&key) {
-                self.running.spawn(reconcile(key, object, self.context.clone()));
+                self.running.spawn(reconcile(key, object, self.context.clone(), self.own.clone()));
             } else {
                 self.queue.finish(&key);
             }
@@ -171,18 +169,23 @@ impl<K: Controlled> Controller<K> {
 }
 
 /// Reconciles an object, and records the result in the log and the metrics.
-async fn reconcile<K: Controlled>(key: ObjectKey, object: Arc<K>, context: Arc<Context>) -> Reconciled {
+async fn reconcile<K: Controlled>(
+    key: ObjectKey,
+    object: Arc<K>,
+    context: Arc<Context>,
+    own: K::Context,
+) -> Reconciled {
     let uid = object.uid_str().to_owned();
-    context.runtime.queue.remove(&uid);
+    context.queue.remove(&uid);
     let (span, started) = (span_of(&*object), Instant::now());
-    let result = Box::pin(object.reconcile(context.clone()).instrument(span.clone())).await;
+    let result = Box::pin(object.reconcile(own).instrument(span.clone())).await;
     let duration = started.elapsed();
     let _entered = span.enter();
     tracing::debug!(target: RECONCILIATIONS, milliseconds = duration.as_secs_f64() * 1000.0, "reconciled");
     context.metrics.reconciled(K::KIND.as_str(), duration, result.as_ref().map(|_| ()).map_err(|_| "status"));
     let next = result.unwrap_or_else(|error| {
         tracing::warn!(%error, "reconciliation failed");
-        Some(context.runtime.backoffs.next(&uid))
+        Some(context.backoffs.next(&uid))
     });
     Reconciled { key, uid, duration, next }
 }

@@ -1,6 +1,5 @@
 //! Carries out the decision about a shard. No other code evicts or deletes an instance, or changes a cohort.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
@@ -20,13 +19,13 @@ use super::restore::{RestoreReport, while_paused};
 use super::superuser::{self, Review};
 use super::task::Running;
 use super::{
-    extensions, failover, gateway_connections, import, joined, objects, primary, reserve, routes, status,
+    Context, extensions, failover, gateway_connections, import, joined, objects, primary, reserve, routes,
+    status,
 };
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
 use crate::controllers::lost_topology;
-use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::metrics::RepairKind;
 use crate::observe::ObjectKey;
@@ -54,7 +53,7 @@ pub struct Done {
 /// Applies the objects of a shard, takes the decided action, and sees to its roles and backups.
 pub async fn act(
     shard: &MultiShard,
-    cx: &Arc<Context>,
+    cx: &Context,
     pass: &mut Pass<'_>,
     seen: &mut Seen,
     decision: &Decision,
@@ -114,7 +113,7 @@ pub async fn act(
 /// rollout failed. A repair is only tried again.
 async fn attempt(
     shard: &MultiShard,
-    cx: &Arc<Context>,
+    cx: &Context,
     pass: &mut Pass<'_>,
     seen: &mut Seen,
     action: &Action,
@@ -123,7 +122,7 @@ async fn attempt(
     let result =
         if pass.has_failed() { Ok(Outcome::Failed) } else { actor.take(action, &mut seen.password).await };
     let outcome = result.clone().unwrap_or(Outcome::Failed);
-    cx.shards.with(shard, |known| known.planner.note(action, outcome, cx.clock.moment()));
+    cx.memory.with(shard, |known| known.planner.note(action, outcome, cx.clock.moment()));
     match (action, result) {
         (_, Ok(_)) => {}
         (_, Err(trouble)) if action.is_planned() => pass.result.troubles.push(trouble),
@@ -143,7 +142,7 @@ fn only(uid: &str) -> DeleteParams {
 
 struct Actor<'a> {
     shard: &'a MultiShard,
-    cx: &'a Arc<Context>,
+    cx: &'a Context,
     state: &'a ShardState,
 }
 
@@ -248,7 +247,7 @@ impl Actor<'_> {
         let (topology, events) = (cx.topology.clone(), cx.events.clone());
         let (spec, about) = (shard.spec.clone(), shard.object_ref(&()));
         let clients = routes::PrimaryService(shard.clone(), cx.clone());
-        cx.shards.tasks.spawn(async move {
+        cx.memory.tasks.spawn(async move {
             let result = topology.hand_over(&global, &spec, &order, Box::pin(hurry), &clients).await;
             drop(running);
             if let Err(why) = result {
@@ -270,7 +269,7 @@ impl Actor<'_> {
         let (global, id) = self.pooler(pod).await?;
         let Some(running) = Running::begin(shard, cx, Task::Repair(pod.to_owned())) else { return Ok(()) };
         let (topology, spec, pod) = (cx.topology.clone(), shard.spec.clone(), pod.to_owned());
-        cx.shards.tasks.spawn(async move {
+        cx.memory.tasks.spawn(async move {
             if let Err(error) = topology.point_standby(&global, &spec, &id).await {
                 tracing::warn!(%error, pod, "a standby was not told about its primary");
             }
@@ -289,7 +288,7 @@ impl Actor<'_> {
             (cx.topology.clone(), cx.events.clone(), cx.metrics.clone(), cx.clock);
         let (spec, about, pod) = (shard.spec.clone(), shard.object_ref(&()), pod.to_owned());
         tracing::info!(pod, "the instance does not follow the primary; rewinding it");
-        cx.shards.tasks.spawn(async move {
+        cx.memory.tasks.spawn(async move {
             let result = topology.rewind_pooler(&global, &spec, &id).await;
             let is_supported = !result.as_ref().is_err_and(crate::topology::Error::is_unimplemented);
             running.end(|known| known.planner.note_rewind(&uid, is_supported, clock.moment()));

@@ -28,8 +28,8 @@ use self::records::{Records, is_about, key};
 use self::report::{announce, report};
 use self::schedules::follow;
 use self::tasks::{Order, TaskContext};
+use super::Context;
 use crate::controllers::child::topology;
-use crate::controllers::runtime::context::Context;
 use crate::status::ConditionState;
 use crate::status::backups::BACKED_UP;
 use crate::topology::{Access, Expiry, Id, Roles};
@@ -44,7 +44,7 @@ pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) -> Backups {
     repository::observe(shard, cx, roles);
     let now = cx.clock.moment();
     // A task that ends in between has then changed its request, or still counts as running.
-    let backups = cx.shards.backups.known(shard.uid_str(), |known| Backups {
+    let backups = cx.memory.backups.known(shard.uid_str(), |known| Backups {
         task: known.task(),
         from_standbys: shard.spec.is_backed_up_by_standbys(),
         restorable: known.repository.restorable(now).filter(|_| !is_moving(shard)),
@@ -77,7 +77,7 @@ pub async fn keep_up(
     // Runs that are due while the cluster is paused are made up afterwards.
     if !shard.spec.paused {
         next = if shard.spec.leads_database() { follow(shard, cx, next).await } else { None };
-        if cx.shards.backups.note_wait(shard.uid_str(), wait) {
+        if cx.memory.backups.note_wait(shard.uid_str(), wait) {
             for (reference, _) in
                 state.backups.requests.iter().filter_map(|request| record(cx, &request.record))
             {
@@ -116,7 +116,7 @@ pub async fn start(shard: &MultiShard, cx: &Context, roles: &Roles, step: &Backu
     let Some(context) = task_context(shard, cx).await else { return };
     // A standby needs its primary to start and to finish a backup.
     let pods: Vec<&str> = [pod].into_iter().chain(roles.primary.as_deref()).collect();
-    let Some(task) = cx.shards.backups.begin(shard, &pods, !pod.is_empty()) else { return };
+    let Some(task) = cx.memory.backups.begin(shard, &pods, !pod.is_empty()) else { return };
     match step {
         BackupStep::Take { .. } => context.clone().run(task, context.take(order)),
         BackupStep::Find { .. } => context.clone().run(task, context.find(order)),
@@ -127,21 +127,21 @@ pub async fn start(shard: &MultiShard, cx: &Context, roles: &Roles, step: &Backu
 /// Closes a gap, or removes the backups beyond the retention, while no other work on the backups is due.
 async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity: Activity) {
     let (uid, roles) = (shard.uid_str(), &state.roles);
-    if cx.shards.backups.known(uid, |known| known.task().is_some())
+    if cx.memory.backups.known(uid, |known| known.task().is_some())
         || mark::check(shard, cx, roles, false).await
     {
         return;
     }
     let is_free = state.foreign.is_none() && roles.is_led() && state.backups.requests.is_empty();
-    let (found, may_expire) = cx.shards.backups.known(uid, |known| {
+    let (found, may_expire) = cx.memory.backups.known(uid, |known| {
         (known.repository.current(), known.repository.may_expire(activity, is_copying(shard), state.now))
     });
     let Some((primary, found)) = roles.primary.as_ref().zip(found).filter(|_| is_free) else { return };
-    let wanted = cx.shards.backups.known(uid, |known| known.repository.wanted(&found, &known.archive, state));
+    let wanted = cx.memory.backups.known(uid, |known| known.repository.wanted(&found, &known.archive, state));
     if let Some(type_) = wanted
         && schedules::request_for_gap(shard, cx, type_, found.survey.fault == Some(Fault::Missing)).await
     {
-        cx.shards.backups.known(uid, |known| known.repository.requested = Some(state.now));
+        cx.memory.backups.known(uid, |known| known.repository.requested = Some(state.now));
     }
     if may_expire
         && !is_moving(shard)
@@ -149,9 +149,9 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
         && !mark::check(shard, cx, roles, true).await
         && mark::is_confirmed(shard, cx)
         && let Some(context) = task_context(shard, cx).await
-        && let Some(task) = cx.shards.backups.begin(shard, &[primary], false)
+        && let Some(task) = cx.memory.backups.begin(shard, &[primary], false)
     {
-        cx.shards.backups.known(uid, |known| known.repository.note_expiry(&expiry));
+        cx.memory.backups.known(uid, |known| known.repository.note_expiry(&expiry));
         context.clone().run(task, context.expire(pooler(roles, primary), expiry));
     }
 }
@@ -192,7 +192,7 @@ async fn task_context(shard: &MultiShard, cx: &Context) -> Option<TaskContext> {
         key: key(shard),
         about: shard.object_ref(&()),
         records: Records::of(cx),
-        backups: cx.shards.backups.clone(),
+        backups: cx.memory.backups.clone(),
         events: cx.events.clone(),
         fence: cx.fence.clone(),
     })
@@ -200,7 +200,7 @@ async fn task_context(shard: &MultiShard, cx: &Context) -> Option<TaskContext> {
 
 /// The unfinished MultigresBackup with this uid.
 fn record(cx: &Context, uid: &str) -> Option<(ObjectRef<MultigresBackup>, Arc<MultigresBackup>)> {
-    let open = cx.shards.backups.open_records().into_iter();
+    let open = cx.memory.backups.open_records().into_iter();
     open.filter_map(|reference| Some((reference.clone(), cx.stores.backups.get(&reference)?)))
         .find(|(_, record)| record.uid().as_deref() == Some(uid))
 }
@@ -224,24 +224,24 @@ fn requests(shard: &MultiShard, cx: &Context) -> Vec<BackupRequest> {
             part: part.cloned(),
         })
     };
-    cx.shards.backups.open_records().into_iter().filter_map(request).collect()
+    cx.memory.backups.open_records().into_iter().filter_map(request).collect()
 }
 
 /// Reads the unfinished MultigresBackups of the shard, and the time of its last failure, once per process.
 fn load_records(shard: &MultiShard, cx: &Context) {
     let uid = shard.uid_str();
-    if cx.shards.backups.known(uid, |known| std::mem::replace(&mut known.is_begun, true)) {
+    if cx.memory.backups.known(uid, |known| std::mem::replace(&mut known.is_begun, true)) {
         return;
     }
     let (key, now) = (key(shard), cx.clock.now().0);
     for record in schedules::records(shard, cx) {
-        cx.shards.backups.note_record(&record);
+        cx.memory.backups.note_record(&record);
         let parts = record.status.iter().flat_map(|status| &status.shards).filter(|part| key.is_of(part));
         let failures =
             parts.filter(|part| part.backup_id.is_none()).filter_map(|part| part.completion_time.as_ref());
         // A later time is from a clock that was ahead.
         let failed = failures.map(|time| time.0).filter(|failed| *failed <= now).max();
-        cx.shards.backups.known(uid, |known| known.failed = known.failed.max(failed));
+        cx.memory.backups.known(uid, |known| known.failed = known.failed.max(failed));
     }
 }
 

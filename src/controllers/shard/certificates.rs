@@ -6,11 +6,11 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
 
+use super::Context;
 use crate::apply::{Outcome, OwnerReference};
 use crate::build::{direct, pgbackrest, secrets as manifests};
 use crate::controllers::child::certificates::{check_clock, data, interval};
 use crate::controllers::child::secrets;
-use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 
@@ -20,14 +20,14 @@ pub async fn ensure(shard: &MultiShard, cx: &Context) -> Vec<Trouble> {
     if shard.spec.is_backed_up_by_standbys() {
         let peers = pgbackrest::peers(shard.namespace_str(), &cx.environment);
         let note = |data: &SecretData| {
-            cx.shards.facts.update(shard.uid_str(), |facts| facts.certificate_expires(peers.expiry(data)));
+            cx.memory.facts.update(shard.uid_str(), |facts| facts.certificate_expires(peers.expiry(data)));
         };
         troubles.extend(renew(shard, cx, names.pgbackrest(), &peers, note).await.err());
     }
     if shard.spec.has_issued_certificate() {
         let note = |data: &SecretData| {
             let authority = data.get("ca.crt").and_then(|pem| String::from_utf8(pem.clone()).ok());
-            cx.shards.with(shard, |known| known.authority = authority);
+            cx.memory.with(shard, |known| known.authority = authority);
         };
         let peers = direct::peers(shard, &cx.environment);
         troubles.extend(renew(shard, cx, names.server_tls(), &peers, note).await.err());
@@ -37,7 +37,7 @@ pub async fn ensure(shard: &MultiShard, cx: &Context) -> Vec<Trouble> {
 
 /// True if connection Secrets must not be written now, because they would lose their `ca.crt`.
 pub fn lacks_authority(shard: &MultiShard, cx: &Context) -> bool {
-    shard.spec.has_issued_certificate() && cx.shards.authority(shard).is_none()
+    shard.spec.has_issued_certificate() && cx.memory.authority(shard).is_none()
 }
 
 /// Checks the Secret with a name if that is due. `note` gets each content that the API server is known to have.
@@ -49,7 +49,7 @@ async fn renew(
     note: impl Fn(&SecretData),
 ) -> Result<(), Trouble> {
     let (owner, now) = (OwnerReference::to(shard), cx.clock.moment());
-    let checked = cx.shards.with(shard, |known| known.certificates_checked.get(&name).copied());
+    let checked = cx.memory.with(shard, |known| known.certificates_checked.get(&name).copied());
     if !now.is_due(checked, interval(cx, &owner, &ObjectKey::new("Secret", shard.namespace_str(), &name))) {
         return Ok(());
     }
@@ -68,6 +68,6 @@ async fn renew(
         tracing::info!(secret = name, "wrote the certificates of a shard's instances");
     }
     note(&data);
-    cx.shards.with(shard, |known| known.certificates_checked.insert(name, now));
+    cx.memory.with(shard, |known| known.certificates_checked.insert(name, now));
     Ok(())
 }

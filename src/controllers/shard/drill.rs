@@ -13,10 +13,9 @@ use multigres_planner::Reason;
 use multigres_planner::upkeep::JobRun;
 use multigres_planner::upkeep::drill::{DrillStep, is_stuck, step};
 
-use super::job_message;
+use super::{Context, job_message};
 use crate::build::{Manifest, restore};
 use crate::controllers::child::wanted::{Wanted, missing};
-use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -36,7 +35,7 @@ pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<
     let run = job.as_ref().map(|job| job.job.as_deref().copied().unwrap_or_default());
     let last = self::last(shard, cx).map(|drill| drill.time.0);
     // If the first drill could not start, it stays due, also after a restart of the operator.
-    let is_refused = cx.shards.with(shard, |known| known.drill_refusal.is_some());
+    let is_refused = cx.memory.with(shard, |known| known.drill_refusal.is_some());
     let last = last.or_else(|| (is_refused || has_failed(shard)).then_some(made.0));
     let step = step(&schedule, last, made.0, run, cx.clock.now().0);
     if step != DrillStep::Remove {
@@ -61,7 +60,7 @@ pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<
 /// have been ahead.
 pub fn last(shard: &MultiShard, cx: &Context) -> Option<DrillStatus> {
     let recorded = || shard.status.as_ref()?.backup.as_ref()?.last_drill.clone();
-    cx.shards.with(shard, |known| known.drill.clone()).or_else(recorded)
+    cx.memory.with(shard, |known| known.drill.clone()).or_else(recorded)
 }
 
 /// True if the status says that a drill has failed or could not start.
@@ -79,7 +78,7 @@ pub async fn note_attempt(shard: &MultiShard, cx: &Context, troubles: &[Trouble]
         return;
     }
     let is_news =
-        cx.shards.with(shard, |known| mem::replace(&mut known.drill_refusal, refusal.clone()).is_none());
+        cx.memory.with(shard, |known| mem::replace(&mut known.drill_refusal, refusal.clone()).is_none());
     if let Some(why) = refusal.filter(|_| is_news) {
         let note = format!("A drill is due but cannot start: {why}");
         cx.events.warning(&shard.object_ref(&()), EventReason::DrillFailed, note).await;
@@ -117,5 +116,5 @@ async fn publish(shard: &MultiShard, cx: &Context, key: &ObjectKey, run: JobRun)
             cx.events.warning(&about, EventReason::DrillFailed, note).await;
         }
     }
-    cx.shards.with(shard, |known| known.drill = Some(drill));
+    cx.memory.with(shard, |known| known.drill = Some(drill));
 }

@@ -8,8 +8,8 @@ use multigres_planner::shard::ShardState;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
 
+use super::Context;
 use crate::controllers::child::topology;
-use crate::controllers::runtime::context::Context;
 use crate::status::Trouble;
 
 /// Interval at which PostgreSQL is asked again, although the spec and the primary's pod are the same.
@@ -36,7 +36,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opti
     if shard.spec.extensions.is_empty() {
         return None;
     }
-    let last = cx.shards.with(shard, |known| known.extensions.clone());
+    let last = cx.memory.with(shard, |known| known.extensions.clone());
     let Some(primary) = state.writable_primary() else { return last?.trouble };
     let of = Subject {
         extensions: shard.spec.extensions.clone(),
@@ -63,7 +63,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opti
         lasting: of.are_pods_current,
     });
     let checked = CheckedExtensions { of, at: state.now, trouble: trouble.clone() };
-    cx.shards.with(shard, |known| known.extensions = Some(checked));
+    cx.memory.with(shard, |known| known.extensions = Some(checked));
     trouble
 }
 

@@ -1,17 +1,15 @@
 //! Holds the election that the planner decides on.
 
-use std::sync::Arc;
-
 use kube::Resource;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::{Roles, Vacancy};
 
+use super::Context;
 use super::memory::Task;
 use super::routes::PrimaryService;
 use super::task::Running;
 use crate::controllers::child::topology;
-use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::metrics::ShardFacts;
 use crate::status::Trouble;
@@ -20,7 +18,7 @@ use crate::topology::{ElectionOrder, Id};
 /// Holds an election in the background. Without a vacancy, that of the half-promoted pod `to` is repeated.
 pub async fn elect(
     shard: &MultiShard,
-    cx: &Arc<Context>,
+    cx: &Context,
     roles: &Roles,
     vacancy: Option<&Vacancy>,
     to: &str,
@@ -32,7 +30,7 @@ pub async fn elect(
     let former = vacancy.and_then(|vacancy| roles.members.get(&vacancy.primary));
     let lost = former.filter(|former| former.is_lost).map(|former| Id::from(&former.id));
     let clients = PrimaryService(shard.clone(), cx.clone());
-    cx.shards.tasks.spawn(async move {
+    cx.memory.tasks.spawn(async move {
         let PrimaryService(shard, cx) = &clients;
         let result = cx.topology.elect(&global, &shard.spec, &order, &clients).await;
         // This ends the statements that wait for the lost primary. After a failure, the next pass does it.
@@ -57,8 +55,8 @@ async fn announce(shard: &MultiShard, cx: &Context, vacancy: Option<&Vacancy>, t
             format!("The promotion of pod {to} was not finished, so the operator repeats its election");
         return cx.events.warning(&about, EventReason::HandoverFailed, note).await;
     };
-    if cx.shards.with(shard, |known| known.primary.announced.replace(*term)) != Some(*term) {
-        cx.shards.facts.update(shard.uid_str(), ShardFacts::count_failover);
+    if cx.memory.with(shard, |known| known.primary.announced.replace(*term)) != Some(*term) {
+        cx.memory.facts.update(shard.uid_str(), ShardFacts::count_failover);
         let note = format!("The operator elects a primary in place of pod {primary}: {failure}");
         tracing::info!(note, "took a step");
         cx.events.once(&about, EventReason::FailoverTriggered, note).await;

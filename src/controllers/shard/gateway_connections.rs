@@ -11,8 +11,8 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::Roles;
 
+use super::Context;
 use crate::controllers::child::topology;
-use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 
 /// Number of passes in which the gateways are told about a loss. One whose member of etcd has died with the same node hears
@@ -72,11 +72,11 @@ pub async fn announce(shard: &MultiShard, cx: &Context, roles: &Roles) {
             .filter(|instance| instance.running)?
             .ip
     };
-    let due = cx.shards.with(shard, |known| known.lost.due(roles, address));
+    let due = cx.memory.with(shard, |known| known.lost.due(roles, address));
     for pod in due.iter().filter(|_| !shard.spec.paused) {
         let Ok(global) = topology::of_shard(shard, cx).await else { return };
         match cx.topology.reconnect_gateways(&global, &(&roles.members[pod].id).into()).await {
-            Ok(()) => cx.shards.with(shard, |known| known.lost.note(pod, roles.members[pod].is_lost)),
+            Ok(()) => cx.memory.with(shard, |known| known.lost.note(pod, roles.members[pod].is_lost)),
             Err(error) => tracing::warn!(%error, pod, "the gateways were not told to connect again"),
         }
     }

@@ -9,9 +9,9 @@ use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::shard::{Pod, ShardState};
 use serde::Deserialize;
 
+use super::Context;
 use crate::build::pooler_role::MARK;
 use crate::controllers::child::topology;
-use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::topology::Id;
 
@@ -41,7 +41,7 @@ impl Joined {
 pub async fn inspect(shard: &MultiShard, cx: &Context, state: &ShardState) {
     let (roles, wants_role) = (&state.roles, shard.spec.pods.has(Feature::PoolerRole));
     let joined = || state.pods.iter().filter(|pod| roles.has_joined(&pod.name));
-    let unread: Vec<&Pod> = cx.shards.with(shard, |known| {
+    let unread: Vec<&Pod> = cx.memory.with(shard, |known| {
         let Joined(read) = &mut known.joined;
         read.retain(|uid, _| joined().any(|pod| pod.uid == *uid));
         let is_current = |(term, facts): &(_, Facts)| *term == roles.term && (facts.has_role || !wants_role);
@@ -52,7 +52,7 @@ pub async fn inspect(shard: &MultiShard, cx: &Context, state: &ShardState) {
     }
     for pod in unread {
         if let Some(facts) = read(shard, cx, &pod.name, &(&roles.members[&pod.name].id).into()).await {
-            cx.shards.with(shard, |known| known.joined.0.insert(pod.uid.clone(), (roles.term, facts)));
+            cx.memory.with(shard, |known| known.joined.0.insert(pod.uid.clone(), (roles.term, facts)));
         }
     }
 }

@@ -25,12 +25,11 @@ use multigres_planner::password::StoredPassword;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
 
-use super::certificates;
 use super::superuser::revert_manual_change;
+use super::{Context, certificates};
 use crate::apply::OwnerReference;
 use crate::build::secrets::{monitor, role_connection};
 use crate::controllers::child::{secrets, topology};
-use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -90,10 +89,15 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         return LoginReport::default();
     }
     revert_manual_change(shard, cx).await;
-    let remember = |checked| cx.shards.with(shard, |known| known.logins = checked);
-    let checked = cx.shards.with(shard, |known| known.logins);
+    let remember = |checked| cx.memory.with(shard, |known| known.logins = checked);
+    let checked = cx.memory.with(shard, |known| known.logins);
     let checked = checked.filter(|checked| cx.clock.moment().since(checked.asked) < CHECK_INTERVAL);
-    let state = secrets::secrets_digest(shard, cx, &secrets_of(shard, &record.roles));
+    let state = secrets::secrets_digest(
+        shard,
+        cx,
+        cx.memory.authority(shard).as_deref(),
+        &secrets_of(shard, &record.roles),
+    );
     if state.is_some() && checked.is_some_and(|checked| checked.secrets == state) {
         return LoginReport::default();
     }
@@ -109,10 +113,10 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         wanted.push(WantedRole::of_exporter(password.ok()));
     }
     let with_hash = wanted.iter().find(|role| role.password.as_deref().is_some_and(is_hash));
-    cx.shards.with(shard, |known| known.role_with_hash = with_hash.map(|role| role.name.to_owned()));
+    cx.memory.with(shard, |known| known.role_with_hash = with_hash.map(|role| role.name.to_owned()));
     let protection = protection(&shard.spec);
     let digest =
-        digest(shard, record, &wanted, &connections, &protection, cx.shards.authority(shard).as_deref());
+        digest(shard, record, &wanted, &connections, &protection, cx.memory.authority(shard).as_deref());
     if let Some(checked) = checked.filter(|checked| checked.digest == digest) {
         remember(Some(CheckedLogins { secrets: state.filter(|_| troubles.is_empty()), ..checked }));
         return LoginReport { roles: None, troubles };
@@ -171,7 +175,7 @@ async fn write_secrets(
     record: &DatabaseRecord,
     wanted: &mut [WantedRole<'_>],
 ) -> Vec<Trouble> {
-    let (mut troubles, authority) = (Vec::new(), cx.shards.authority(shard));
+    let (mut troubles, authority) = (Vec::new(), cx.memory.authority(shard));
     for wanted in wanted {
         let role = record.roles.iter().find(|role| role.name == wanted.name);
         let Some((role, password)) = role.zip(wanted.password.as_deref()) else { continue };

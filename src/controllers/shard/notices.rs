@@ -8,8 +8,8 @@ use multigres_planner::shard::ShardState;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
 
+use super::Context;
 use crate::controllers::child::topology;
-use crate::controllers::runtime::context::Context;
 use crate::status::ConditionState;
 use crate::topology::Roles;
 
@@ -33,7 +33,7 @@ pub async fn conditions(shard: &MultiShard, cx: &Context, state: &ShardState) ->
     let collation = collations(shard, cx, state)
         .await
         .and_then(|versions| changed_collation(&shard.spec.database, versions));
-    let hashed = cx.shards.with(shard, |known| {
+    let hashed = cx.memory.with(shard, |known| {
         let superuser = known.password.right().is_some_and(is_hash).then_some("postgres");
         superuser.or(known.role_with_hash.as_deref()).map(hashed_password)
     });
@@ -56,7 +56,7 @@ fn hashed_password(role: &str) -> ConditionState {
 }
 
 async fn collations(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<[Option<String>; 2]> {
-    let last = cx.shards.with(shard, |known| known.collations.clone());
+    let last = cx.memory.with(shard, |known| known.collations.clone());
     let primary = state.writable_primary().filter(|_| !state.handovers.is_under_way);
     let is_current = |last: &Collations, pod: &str| {
         let are_equal = last.versions.as_ref().is_some_and(|[recorded, actual]| recorded == actual);
@@ -71,7 +71,7 @@ async fn collations(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opt
     // A failed reading keeps a known difference, and is repeated.
     let versions = read.or_else(|| last?.versions.filter(|[recorded, actual]| recorded != actual));
     let reading = Collations { pod: primary.uid.clone(), at: state.now, versions: versions.clone() };
-    cx.shards.with(shard, |known| known.collations = Some(reading));
+    cx.memory.with(shard, |known| known.collations = Some(reading));
     versions
 }
 

@@ -7,13 +7,12 @@ use multigres_planner::shard::{Decision, Pool, ShardState};
 
 use super::observe::Seen;
 use super::restore::RestoreReport;
-use super::{backups, certificates, drill, import, logins, restore, routes, shard_map, superuser};
+use super::{Context, backups, certificates, drill, import, logins, restore, routes, shard_map, superuser};
 use crate::apply::OwnerReference;
 use crate::build::{bucket_mark, disruption_budget, first_copy};
 use crate::controllers::child::objects::apply as apply_all;
 use crate::controllers::child::wanted::Wanted;
 use crate::controllers::child::{Pass, tenant, volumes};
-use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 
 /// Applies the Secrets that pods need, the workloads, and the Jobs of imports, restores and drills.

@@ -16,10 +16,9 @@ use self::instances::Instances;
 pub use self::instances::pods;
 use super::memory::Task;
 use super::superuser::{self, Review};
-use super::{backups, import};
+use super::{Context, backups, import};
 use crate::build::Manifest;
 use crate::controllers::child::{certificate_in_use, topology, volumes, window};
-use crate::controllers::runtime::context::Context;
 use crate::observe::ObjectKey;
 use crate::topology::Roles;
 
@@ -39,7 +38,7 @@ pub struct Seen {
 pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> Seen {
     let password = superuser::review(shard, cx).await;
     // Read before the roles, which then show the result of a task that has just ended.
-    let task = cx.shards.with(shard, |known| known.task.clone());
+    let task = cx.memory.with(shard, |known| known.task.clone());
     let asked = cx.clock.moment();
     let roles = roles(shard, cx).await;
     let mut handovers = handovers(shard, task == Some(Task::Handover));

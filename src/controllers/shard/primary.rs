@@ -9,8 +9,8 @@ use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::Roles;
 use tokio_util::task::AbortOnDropHandle;
 
+use super::Context;
 use crate::build::ports::POOLER_GRPC;
-use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 
@@ -43,7 +43,7 @@ pub async fn watch(shard: &MultiShard, cx: &Context, roles: &Roles) {
     let Some(primary) = &roles.primary else { return };
     probe(cx, shard, primary);
     let recorded = shard.status.as_ref().and_then(|status| status.primary.as_deref());
-    if let Some(former) = cx.shards.with(shard, |known| known.primary.replace(recorded, primary, roles.term))
+    if let Some(former) = cx.memory.with(shard, |known| known.primary.replace(recorded, primary, roles.term))
     {
         let note = format!("Pod {primary} became the primary; before, it was {former}");
         cx.events.of_pod(&shard.object_ref(&()), primary, EventReason::PrimaryChanged, note).await;
@@ -61,7 +61,7 @@ fn probe(cx: &Context, shard: &MultiShard, pod: &str) {
         topology.until_unreachable(address).await;
         waker.wake(object);
     };
-    cx.shards.with(shard, |known| {
+    cx.memory.with(shard, |known| {
         known.primary.probe.take_if(|(probed, task)| *probed != address || task.is_finished());
         known.primary.probe.get_or_insert_with(|| (address, AbortOnDropHandle::new(tokio::spawn(watch))));
     });

@@ -11,12 +11,11 @@ use multigres_crds::v1alpha1::{self, MultiShard, RestoreFrom, Truth};
 use multigres_planner::Reason;
 use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
 
-use super::job_message;
+use super::{Context, job_message};
 use crate::build::job::REQUEST;
 use crate::build::repository::Repository;
 use crate::build::restore;
 use crate::controllers::child::wanted::{Wanted, missing};
-use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::{ConditionState, Trouble};
@@ -81,7 +80,7 @@ pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Rest
 /// this can be called several times.
 async fn announce(shard: &MultiShard, cx: &Context, report: &RestoreReport) {
     let Some(condition) = &report.condition else { return };
-    if !cx.shards.with(shard, |known| mem::replace(&mut known.is_restore_announced, true)) {
+    if !cx.memory.with(shard, |known| mem::replace(&mut known.is_restore_announced, true)) {
         cx.events.normal(&shard.object_ref(&()), EventReason::Restored, condition.message.clone()).await;
     }
 }

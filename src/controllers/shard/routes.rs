@@ -4,7 +4,6 @@
 
 use std::collections::BTreeSet;
 use std::mem;
-use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -15,13 +14,12 @@ use multigres_planner::Moment;
 use multigres_planner::shard::{PrimaryRoute, ShardState};
 use tokio::time::timeout;
 
-use super::import;
 use super::observe::Seen;
+use super::{Context, import};
 use crate::apply::ApplyError;
 use crate::build::routes::{self, NO_POD};
 use crate::controllers::child::topology;
 use crate::controllers::child::wanted::Wanted;
-use crate::controllers::runtime::context::Context;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
 use crate::topology::{DirectClients, Roles};
@@ -52,7 +50,7 @@ pub async fn hurry(shard: &MultiShard, cx: &Context, roles: &Roles, asked: Momen
 }
 
 /// The Service of a shard's primary, for a handover.
-pub struct PrimaryService(pub MultiShard, pub Arc<Context>);
+pub struct PrimaryService(pub MultiShard, pub Context);
 
 #[async_trait]
 impl DirectClients for PrimaryService {
@@ -67,10 +65,10 @@ impl DirectClients for PrimaryService {
 pub fn keep_primary(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
     let key = key(shard);
     let Some(at) = wanted.manifests.iter().position(|manifest| manifest.key() == key) else {
-        cx.shards.with(shard, |known| known.primary_route = None);
+        cx.memory.with(shard, |known| known.primary_route = None);
         return;
     };
-    if cx.shards.hands_over(shard) && service(shard, cx).is_some() {
+    if cx.memory.hands_over(shard) && service(shard, cx).is_some() {
         wanted.manifests.remove(at);
         wanted.kept.push(key);
     } else {
@@ -96,7 +94,7 @@ async fn follow_primary(
     roles: &Roles,
     asked: Moment,
 ) -> Result<(), ApplyError> {
-    let hands_over = cx.shards.hands_over(shard);
+    let hands_over = cx.memory.hands_over(shard);
     let (next, before) =
         with_route(shard, cx, |route| (route.after(roles, asked, hands_over), route.pod.clone()));
     if next.pod != before {
@@ -117,7 +115,7 @@ async fn move_to(shard: &MultiShard, cx: &Context, pod: Option<&str>) -> Result<
         route.moved = Some(now);
         mem::replace(&mut route.pod, pod.map(str::to_owned))
     });
-    cx.shards.with(shard, |known| {
+    cx.memory.with(shard, |known| {
         known.left.extend(former.map(|former| (former, now)));
         known.left.retain(|left, _| Some(left.as_str()) != pod);
     });
@@ -127,13 +125,13 @@ async fn move_to(shard: &MultiShard, cx: &Context, pod: Option<&str>) -> Result<
 /// Ends the sessions that have reached a former primary through the Service. If it had restarted as a standby by then, the
 /// pools of clients would keep them, and could never write.
 async fn end_stray_sessions(shard: &MultiShard, cx: &Context, roles: &Roles) {
-    for (pod, left) in cx.shards.with(shard, |known| known.left.clone()) {
+    for (pod, left) in cx.memory.with(shard, |known| known.left.clone()) {
         if let Some(age) = cx.clock.moment().since(left).checked_sub(PROPAGATION)
             && let Some(member) = roles.members.get(&pod).filter(|member| member.streaming)
             && let Ok(global) = topology::of_shard(shard, cx).await
             && cx.topology.end_sessions(&global, &(&member.id).into(), age).await.is_ok()
         {
-            cx.shards.with(shard, |known| known.left.remove(&pod));
+            cx.memory.with(shard, |known| known.left.remove(&pod));
         }
     }
 }
@@ -144,7 +142,7 @@ async fn follow_standbys(shard: &MultiShard, cx: &Context, state: &ShardState) -
         cx.objects.get(&key(pod)).is_some_and(|pod| pod.has_label(labels::SERVES_READS, "true"))
     };
     let current: BTreeSet<String> = state.pods.iter().map(|pod| pod.name.clone()).filter(serves).collect();
-    let chosen = cx.shards.with(shard, |known| known.read_routes.choose(state, &current));
+    let chosen = cx.memory.with(shard, |known| known.read_routes.choose(state, &current));
     // New ones come first, so that the Service is not empty in between.
     for pod in chosen.difference(&current).chain(current.difference(&chosen)) {
         cx.applier.label_pod(&key(pod), labels::SERVES_READS, chosen.contains(pod).then_some("true")).await?;
@@ -157,7 +155,7 @@ fn with_route<T>(shard: &MultiShard, cx: &Context, change: impl FnOnce(&mut Prim
     let named =
         service(shard, cx).and_then(|service| service.labels.get(labels::PRIMARY).map(ToString::to_string));
     let first = PrimaryRoute { pod: named.filter(|pod| pod != NO_POD), ..PrimaryRoute::default() };
-    cx.shards.with(shard, |known| change(known.primary_route.get_or_insert(first)))
+    cx.memory.with(shard, |known| change(known.primary_route.get_or_insert(first)))
 }
 
 /// The Service of the primary, unless another object owns its name.

@@ -15,10 +15,9 @@ use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
 use super::act::Done;
 use super::observe::Seen;
-use super::{backups, import, notices};
+use super::{Context, backups, import, notices};
 use crate::build::Manifest;
 use crate::controllers::child::{Report, StatusParts, startup_secrets, volumes};
-use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::intervals::{POLL_INTERVAL, fast_poll};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
 use crate::topology::Roles;
@@ -55,7 +54,7 @@ pub async fn report(
     }
     let (roles, expected) = (&state.roles, state.pod_names());
     let ready = state.pods.iter().filter(|pod| pod.ready).count();
-    cx.shards.facts.update(shard.uid_str(), |facts| {
+    cx.memory.facts.update(shard.uid_str(), |facts| {
         facts.observe(roles.joined(), roles.serving_writes, ready >= expected.len());
     });
     let shown = decision.proven_roles.as_ref().unwrap_or(roles);
@@ -120,7 +119,7 @@ pub async fn report(
         copies: copies.unwrap_or_default(),
         import,
         logins: logins.roles,
-        password_version: cx.shards.with(shard, |known| known.password.version.clone()),
+        password_version: cx.memory.with(shard, |known| known.password.version.clone()),
         bucket_credentials: startup_secrets::bucket_credentials(shard, cx).await,
         switchover: decision.switchover,
     };
@@ -143,7 +142,7 @@ fn awaits(
 /// can have data of an earlier shard.
 pub fn initialized(shard: &MultiShard, cx: &Context, state: &ShardState, manifests: &[Manifest]) -> Truth {
     let recorded = shard.status.as_ref().map(|status| status.initialized).unwrap_or_default();
-    let had_data = cx.shards.with(shard, |known| {
+    let had_data = cx.memory.with(shard, |known| {
         known.had_data |= [recorded, state.roles.initialized].contains(&Truth::True);
         known.had_data
     });

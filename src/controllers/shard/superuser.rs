@@ -18,11 +18,11 @@ use serde_json::{Value, json};
 
 use self::change::Change;
 use self::review::{Finding, has_database_labels, key_unreadable, of_database};
+use super::Context;
 use crate::api_error;
 use crate::apply::{ApplyError, OwnerReference, patch_params, post_params};
 use crate::build::{Manifest, Ownership, secrets};
 use crate::controllers::child::secrets::{publish, random_password, unreadable};
-use crate::controllers::runtime::context::Context;
 use crate::events::EventReason;
 use crate::observe::Observed;
 use crate::status::Trouble;
@@ -61,7 +61,7 @@ pub async fn ensure(
     };
     let is_in_doubt = trouble.is_some() && !matches!(review.finding, Finding::Absent(_));
     if is_in_doubt {
-        cx.shards.with(shard, |known| known.password.forget());
+        cx.memory.with(shard, |known| known.password.forget());
     }
     troubles.extend(trouble);
     if has_clients && (told.is_some() || !shard.spec.password.generated) {
@@ -71,7 +71,7 @@ pub async fn ensure(
         troubles.extend(update_owner(shard, cx, &owner, secret).await);
     }
     if has_clients && review.digest.is_some() && troubles.len() == before {
-        cx.shards.with(shard, |known| known.password.digest = review.digest);
+        cx.memory.with(shard, |known| known.password.digest = review.digest);
     }
     // Without a password, a shard continues but does not start. Its new volumes would look like data whose password is
     // lost, even after the volumes of an earlier database are gone.
@@ -95,7 +95,7 @@ pub async fn apply_change(shard: &MultiShard, cx: &Context, review: &mut Review)
     let Change::Possible(password) = state.clone() else { return Outcome::Failed };
     match change::apply(shard, cx, secret, &password).await {
         Ok(true) => {
-            cx.shards.with(shard, |known| known.password.record_right(&password));
+            cx.memory.with(shard, |known| known.password.record_right(&password));
             review.finding = Finding::Right(password);
         }
         Ok(false) => {}
@@ -123,7 +123,7 @@ fn has_started(shard: &MultiShard, cx: &Context) -> bool {
 async fn connection(shard: &MultiShard, cx: &Context, password: Option<&str>) -> Option<Trouble> {
     let record = shard.spec.database_record.as_ref()?;
     let (password, authority) =
-        (password.filter(|_| shard.spec.password.generated), cx.shards.authority(shard));
+        (password.filter(|_| shard.spec.password.generated), cx.memory.authority(shard));
     publish(shard, cx, &secrets::connection(shard, record, password, authority.as_deref())).await
 }
 
@@ -167,7 +167,7 @@ async fn create(
     if let Some(trouble) = change::unusable(shard, &password) {
         return Err(trouble);
     }
-    cx.shards.with(shard, |known| known.password.record_right(&password));
+    cx.memory.with(shard, |known| known.password.record_right(&password));
     Ok(password)
 }
 

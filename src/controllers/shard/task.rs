@@ -4,8 +4,8 @@ use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 
+use super::Context;
 use super::memory::{Remembered, Task};
-use crate::controllers::runtime::context::Context;
 use crate::controllers::runtime::stores::Waker;
 use crate::memory::PerObject;
 
@@ -20,8 +20,8 @@ pub struct Running {
 impl Running {
     /// None if the operator is stopping, and would not wait for the task.
     pub fn begin(shard: &MultiShard, cx: &Context, task: Task) -> Option<Self> {
-        let begin = || Self::new(shard, task, cx.shards.shards.clone(), cx.stores.shards.waker.clone());
-        (!cx.shards.tasks.is_closed()).then(begin)
+        let begin = || Self::new(shard, task, cx.memory.shards.clone(), cx.stores.shards.waker.clone());
+        (!cx.memory.tasks.is_closed()).then(begin)
     }
 
     fn new(shard: &MultiShard, task: Task, shards: PerObject<Remembered>, waker: Waker<MultiShard>) -> Self {

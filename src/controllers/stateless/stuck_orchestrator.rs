@@ -10,8 +10,7 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiOrch, READY, Truth, condition};
 
-use crate::controllers::child::{Child, pods, topology};
-use crate::controllers::runtime::context::Context;
+use crate::controllers::child::{Child, Context, pods, topology};
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;

@@ -8,8 +8,7 @@ use multigres_crds::v1alpha1::{TopoServer, TopologyReference, TopologyTls};
 use multigres_planner::etcd::{self, EtcdMember, MemberPlan, MemberPod, Peer, PodState};
 
 use crate::build;
-use crate::controllers::child::{pods, topology};
-use crate::controllers::runtime::context::Context;
+use crate::controllers::child::{Context, pods, topology};
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 use crate::topology::{Access, EtcdState};

@@ -10,8 +10,7 @@ use multigres_planner::Reason;
 use multigres_planner::etcd::{MemberAction, MemberChange, MemberPlan, MemberStep, PodState, quorum};
 
 use super::observation::EtcdObservation;
-use crate::controllers::child::Report;
-use crate::controllers::runtime::context::Context;
+use crate::controllers::child::{Context, Report};
 use crate::controllers::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use crate::status::Trouble;
 

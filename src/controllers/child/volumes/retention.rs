@@ -14,7 +14,7 @@ use multigres_planner::Reason;
 
 use super::detach::detach;
 use crate::api_error;
-use crate::controllers::runtime::context::Context;
+use crate::controllers::child::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 

@@ -7,7 +7,7 @@ use multigres_webhooks::knowledge::lookup::Claim;
 
 use super::fixed_settings;
 use crate::apply::post_params;
-use crate::controllers::runtime::context::Context;
+use crate::controllers::child::Context;
 
 /// True if a cached claim is worth reading for [`delete_if_unfit`].
 pub fn may_be_unfit(claim: &Claim, wanted: &PersistentVolumeClaim) -> bool {

@@ -86,7 +86,7 @@ async fn the_engine_waits_for_rewinds_and_controllers_until_a_timeout() {
         (5 * SECOND, 10 * SECOND, 1 + 10),
     ] {
         let (mut engine, started) = (engine(), Instant::now());
-        let finish_work = move |lifecycle: Lifecycle, _: Arc<Context>| {
+        let finish_work = move |lifecycle: Lifecycle, _: Contexts| {
             let work = async move {
                 lifecycle.shutdown.cancelled().await;
                 sleep(work).await;
@@ -95,8 +95,8 @@ async fn the_engine_waits_for_rewinds_and_controllers_until_a_timeout() {
             work.boxed()
         };
         engine.controllers.push(Box::new(finish_work));
-        let context = engine.context.clone();
-        context.shards.tasks.spawn(sleep(rewind));
+        let context = engine.contexts.shards.clone();
+        context.memory.tasks.spawn(sleep(rewind));
         let (elected, finish) = (CancellationToken::new(), CancellationToken::new());
         elected.cancel();
         let run = tokio::spawn(engine.run(elected, finish.clone()));
@@ -104,6 +104,6 @@ async fn the_engine_waits_for_rewinds_and_controllers_until_a_timeout() {
         finish.cancel();
         run.await.unwrap().unwrap();
         assert_eq!(started.elapsed().as_secs(), expected);
-        assert!(context.shards.tasks.is_closed());
+        assert!(context.memory.tasks.is_closed());
     }
 }

@@ -6,20 +6,20 @@ use multigres_planner::upkeep::archive::Archive;
 use multigres_planner::{Moment, Reason};
 
 use super::{access, pooler, recorded};
-use crate::controllers::runtime::context::Context;
+use crate::controllers::shard::Context;
 use crate::topology::{Archiver, Roles};
 
 /// Asks the primary about its archiver, if that is due.
 pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, is_awaited: bool) {
     let uid = shard.uid_str();
     if let Some(primary) = roles.primary.as_ref().filter(|_| roles.is_led())
-        && cx.shards.backups.known(uid, |known| known.archive.begin_check(is_awaited, cx.clock.moment()))
+        && cx.memory.backups.known(uid, |known| known.archive.begin_check(is_awaited, cx.clock.moment()))
         && let Some(global) = access(shard, cx).await
     {
         match cx.topology.archiver(&global, &pooler(roles, primary)).await {
             Ok(Archiver { backlog, failed }) => {
                 let now = cx.clock.moment();
-                cx.shards.backups.known(uid, |known| known.archive.record_check(backlog, failed, now));
+                cx.memory.backups.known(uid, |known| known.archive.record_check(backlog, failed, now));
             }
             Err(error) => tracing::debug!(%error, "the archive is not known"),
         }

@@ -9,7 +9,7 @@ use multigres_planner::{Moment, Reason};
 use super::tasks::TaskContext;
 use super::{recorded, task_context};
 use crate::controllers::child::roots;
-use crate::controllers::runtime::context::Context;
+use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::status::Trouble;
 use crate::topology::{Error, Roles};
@@ -64,7 +64,7 @@ impl Mark {
 /// The problem if the prefix of a shard has a foreign mark. Until that is checked, the status counts.
 pub fn foreign_prefix(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
     shard.spec.backup.s3.as_ref()?;
-    let message = match cx.shards.backups.known(shard.uid_str(), |known| known.mark.state.clone()) {
+    let message = match cx.memory.backups.known(shard.uid_str(), |known| known.mark.state.clone()) {
         State::Own => return None,
         State::Foreign(message) => message,
         State::Unknown => recorded(shard).filter(|said| said.reason == Reason::ForeignBackups)?.message,
@@ -80,7 +80,7 @@ pub fn stranger(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
 /// True if the last check has confirmed that the backups belong to the shard. A volume always does.
 pub fn is_confirmed(shard: &MultiShard, cx: &Context) -> bool {
     shard.spec.backup.s3.is_none()
-        || cx.shards.backups.known(shard.uid_str(), |known| known.mark.state == State::Own)
+        || cx.memory.backups.known(shard.uid_str(), |known| known.mark.state == State::Own)
 }
 
 /// Lets the primary check the mark, if that is due, or if the caller `writes` and the last check is not fresh. Returns
@@ -89,14 +89,14 @@ pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, writes: bool
     let uid = shard.uid_str();
     let (Some(primary), Some(_)) = (&roles.primary, &shard.spec.backup.s3) else { return false };
     if roots::foreign(shard, cx).is_some()
-        || !cx.shards.backups.known(uid, |known| known.mark.is_due(writes, cx.clock.moment()))
+        || !cx.memory.backups.known(uid, |known| known.mark.is_due(writes, cx.clock.moment()))
     {
         return false;
     }
     if let Some(context) = task_context(shard, cx).await
-        && let Some(task) = cx.shards.backups.begin(shard, &[primary], false)
+        && let Some(task) = cx.memory.backups.begin(shard, &[primary], false)
     {
-        cx.shards.backups.known(uid, |known| known.mark.begin_check(cx.clock.moment()));
+        cx.memory.backups.known(uid, |known| known.mark.begin_check(cx.clock.moment()));
         context.clone().run(task, context.mark());
     }
     true

@@ -6,7 +6,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, RestoreRepository};
 use multigres_planner::upkeep::restore::{awaits, may_read};
 
-use crate::controllers::runtime::context::Context;
+use crate::controllers::shard::Context;
 use crate::controllers::shard::restore::source_names;
 use crate::observe::ObjectKey;
 
@@ -25,7 +25,7 @@ pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
     let readers = shards.iter().filter(|other| is_restored_from(other, shard) && restores(other));
     let readers: Vec<&str> = readers.map(|reader| reader.namespace_str()).collect();
     let namespace = shard.namespace_str();
-    cx.shards.backups.known(shard.uid_str(), |known| awaits(namespace, &readers, &mut known.far_readers, now))
+    cx.memory.backups.known(shard.uid_str(), |known| awaits(namespace, &readers, &mut known.far_readers, now))
         || job(shard, shard.spec.names().drill()).is_some_and(|job| job.ended.is_none() && may_read(job, now))
 }
 

@@ -17,10 +17,11 @@ use serde_json::json;
 use crate::api_error;
 use crate::client::timed_out;
 use crate::clock::Clock;
-use crate::controllers::runtime::context::{Context, Error, STATUS_MANAGER};
+use crate::controllers::runtime::context::{Error, STATUS_MANAGER};
 use crate::controllers::runtime::controller::Controlled;
 use crate::controllers::runtime::statuses::printable;
 use crate::controllers::runtime::stores::Stores;
+use crate::controllers::shard::Context;
 use crate::status::backups::record;
 
 /// Interval at which an unfinished MultigresBackup is reconciled, because the reason for its wait may have changed.
@@ -147,9 +148,11 @@ pub fn of_database(stores: &Stores, record: &MultigresBackup) -> Vec<Arc<MultiSh
 }
 
 impl Controlled for MultigresBackup {
+    type Context = Context;
+
     /// Triggers the controllers of the shards, which take the backups, and reports their state.
-    async fn reconcile(self: Arc<Self>, cx: Arc<Context>) -> Result<Option<Duration>, Error> {
-        cx.shards.backups.note_record(&self);
+    async fn reconcile(self: Arc<Self>, cx: Context) -> Result<Option<Duration>, Error> {
+        cx.memory.backups.note_record(&self);
         let has_ended = self.status.as_ref().is_some_and(MultigresBackupStatus::has_ended);
         let shards = of_database(&cx.stores, &self);
         if has_ended || self.metadata.deletion_timestamp.is_some() {
@@ -160,7 +163,7 @@ impl Controlled for MultigresBackup {
         }
         let wait = shards
             .iter()
-            .find_map(|shard| held_back(shard).or_else(|| cx.shards.backups.wait(shard.uid_str())));
+            .find_map(|shard| held_back(shard).or_else(|| cx.memory.backups.wait(shard.uid_str())));
         let reference = ObjectRef::from_obj(self.as_ref());
         let uid = self.uid_str();
         Records::of(&cx).update(&reference, uid, wait.as_ref(), |_| {}).await?;

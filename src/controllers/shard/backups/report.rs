@@ -15,8 +15,7 @@ use multigres_planner::shard::BackupRequest;
 
 use super::schedules::{schedules, time};
 use super::{archive, is_moving, recorded, stranger};
-use crate::controllers::runtime::context::Context;
-use crate::controllers::shard::drill;
+use crate::controllers::shard::{Context, drill};
 use crate::events::EventReason;
 use crate::metrics::ShardGauges;
 use crate::status::ConditionState;
@@ -36,7 +35,7 @@ pub async fn announce(shard: &MultiShard, cx: &Context, current: &ConditionState
     let recorded = status.and_then(|status| condition(&status.conditions, BACKED_UP));
     let recorded = recorded.map(|recorded| recorded.reason.as_str());
     let is_news =
-        cx.shards.with(shard, |known| known.backed_up.is_news(recorded, Some(current.reason.as_str())));
+        cx.memory.with(shard, |known| known.backed_up.is_news(recorded, Some(current.reason.as_str())));
     let reason = match current.reason {
         Reason::ArchiveFailing => EventReason::ArchiveFailing,
         Reason::BackupStale => EventReason::BackupStale,
@@ -60,7 +59,7 @@ pub fn report(
     status.last_drill = drill::last(shard, cx);
     let (uid, now, moment) = (shard.uid_str(), cx.clock.now().0, cx.clock.moment());
     let primary = shard.status.as_ref().and_then(|status| status.primary.as_deref());
-    let (found, is_current, is_in_doubt, archive_failure) = cx.shards.backups.known(uid, |known| {
+    let (found, is_current, is_in_doubt, archive_failure) = cx.memory.backups.known(uid, |known| {
         add_failure(&mut status, &mut known.failed, now);
         let (repository, failure) = (&known.repository, archive::failure(&known.archive, shard, moment));
         (
@@ -88,12 +87,12 @@ pub fn report(
     };
     let size = found.as_ref().and_then(|found| found.survey.backups.last()).map_or(0, |newest| newest.size);
     let archive_fails = archive_failure.is_some();
-    cx.shards.backups.publish(uid, ShardGauges { archive_fails, fills_up, ..gauges(shard, &status, size) });
+    cx.memory.backups.publish(uid, ShardGauges { archive_fails, fills_up, ..gauges(shard, &status, size) });
     // A run without a MultigresBackup, because the cluster is paused or the API server refused the object.
     let overdue = next_scheduled.filter(|next| *next <= now);
     let (written, schedules): (Vec<_>, Vec<_>) = schedules(shard).into_iter().unzip();
     let has_drills = shard.spec.backup.drill.is_some();
-    let refused_drill = cx.shards.with(shard, |known| known.drill_refusal.clone()).filter(|_| has_drills);
+    let refused_drill = cx.memory.with(shard, |known| known.drill_refusal.clone()).filter(|_| has_drills);
     let health = Health {
         backups: &status,
         schedules: &schedules,

@@ -8,12 +8,12 @@ use multigres_planner::upkeep::repository::{Found, OUTDATED};
 use tokio::time::timeout;
 
 use super::{access, pooler};
-use crate::controllers::runtime::context::Context;
+use crate::controllers::shard::Context;
 use crate::topology::{Roles, SurveyOrder};
 
 /// Notes the circumstances that outdate a survey.
 pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) {
-    cx.shards.backups.known(shard.uid_str(), |known| {
+    cx.memory.backups.known(shard.uid_str(), |known| {
         let occasion = &mut known.repository.occasion;
         occasion.grows = !known.archive.fails();
         occasion.generation = shard.metadata.generation;
@@ -27,8 +27,8 @@ pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) {
 pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
     let can_answer = state.roles.is_led() && !state.handovers.is_under_way;
     let Some(primary) = state.roles.primary.as_ref().filter(|_| can_answer) else { return };
-    let (uid, backups) = (shard.uid_str().to_owned(), cx.shards.backups.clone());
-    let is_awaited = cx.shards.with(shard, |known| known.planner.needs_backup(state.now));
+    let (uid, backups) = (shard.uid_str().to_owned(), cx.memory.backups.clone());
+    let is_awaited = cx.memory.with(shard, |known| known.planner.needs_backup(state.now));
     let begun = backups.known(&uid, |known| {
         // An expiry would look like a gap, and a backup closes one only after its verification.
         let is_free = known.task().is_none_or(|task| task != BackupTask::Other && !state.backups.is_urgent);

@@ -19,7 +19,7 @@ use multigres_planner::backup::{due, next, obsolete};
 use super::records::{Records, in_words, is_about, key, of_database, place};
 use crate::api_error;
 use crate::apply::post_params;
-use crate::controllers::runtime::context::Context;
+use crate::controllers::shard::Context;
 use crate::status::backups::record::{overtaken, serves_next_run};
 
 /// The valid schedules, parsed. Admission refuses invalid ones.
@@ -105,7 +105,7 @@ async fn overtake(cx: &Context, record: &MultigresBackup, now: Timestamp) {
         if overtaken(record, known, &key, now).is_none() {
             continue;
         }
-        cx.shards.backups.known(shard.uid_str(), |known| known.failed = Some(now));
+        cx.memory.backups.known(shard.uid_str(), |known| known.failed = Some(now));
         let fail = |parts: &mut Vec<ShardBackup>| {
             if let Some(failed) = overtaken(record, parts, &key, now) {
                 parts.retain(|part| !key.is_of(part));

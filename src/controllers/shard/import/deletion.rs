@@ -15,7 +15,7 @@ use crate::apply::{ApplyError, Cached, OwnerReference};
 use crate::build::import::{DELETION_SECONDS, Import};
 use crate::build::job::REQUEST;
 use crate::controllers::child::finalizer::{self, IMPORT_FINALIZER};
-use crate::controllers::runtime::context::Context;
+use crate::controllers::shard::Context;
 use crate::events::EventReason;
 
 /// Gives a shard the finalizer while its source may have a slot. After an error, the next pass tries again.

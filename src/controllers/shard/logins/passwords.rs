@@ -12,7 +12,7 @@ use multigres_planner::password::StoredPassword;
 use multigres_webhooks::report::quote;
 
 use crate::controllers::child::secrets;
-use crate::controllers::runtime::context::Context;
+use crate::controllers::shard::Context;
 use crate::status::Trouble;
 
 /// Name of the Secret from which a shard takes the password of a role, unless that is its own connection Secret.

@@ -7,7 +7,7 @@ use multigres_crds::v1alpha1::{MultiShard, PoolType};
 use multigres_planner::shard::{Outdated, Pod, Pool};
 
 use crate::build::Manifest;
-use crate::controllers::runtime::context::Context;
+use crate::controllers::shard::Context;
 use crate::observe::{Instance, ObjectKey, Observed};
 
 /// The pools and pods of a shard.
@@ -47,7 +47,7 @@ impl Instances {
             }
         }
         let recorded = || shard.status.as_ref()?.password_version.clone();
-        let password = cx.shards.with(shard, |known| known.password.version.clone()).or_else(recorded);
+        let password = cx.memory.with(shard, |known| known.password.version.clone()).or_else(recorded);
         // A root changes if a cluster is corrected before it has data.
         let root = &shard.spec.global_topology.root_path;
         let is_former_root = |other: &String| other != root && *other != names::readers_root(root);
@@ -72,7 +72,7 @@ impl Instances {
             } else if let Some((name, _)) = others.iter().find(|(name, _)| instance.edited.contains(*name)) {
                 pod.outdated = Some(Outdated::Image((*name).to_owned()));
             } else if observed.has_label(labels::POOLER_ROLE, "true")
-                && cx.shards.with(shard, |known| known.joined.awaits_role(&pod.uid))
+                && cx.memory.with(shard, |known| known.joined.awaits_role(&pod.uid))
             {
                 pod.outdated = Some(Outdated::Role);
             } else if revision.is_some() {
@@ -82,7 +82,7 @@ impl Instances {
             let has_former_root =
                 pod.outdated.is_some() && instance.root.as_ref().is_some_and(is_former_root);
             instances.pods.push(Pod {
-                ready_for: cx.shards.readiness.ready_for(&pod.uid, cx.clock.moment()),
+                ready_for: cx.memory.readiness.ready_for(&pod.uid, cx.clock.moment()),
                 is_overdue: instance.placement.is_overdue(cx.clock.now().0),
                 is_left_behind: has_former_root
                     || shard.spec.unit && !observed.has_label(labels::UNIT, "true"),

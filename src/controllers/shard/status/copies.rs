@@ -11,9 +11,8 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{CopyProgress, MultiShard};
 use tokio::time::timeout;
 
-use crate::controllers::runtime::context::Context;
-use crate::controllers::shard::job_message;
 use crate::controllers::shard::observe::pods;
+use crate::controllers::shard::{Context, job_message};
 use crate::observe::COPY_DATA;
 use crate::status::progress;
 
@@ -32,7 +31,7 @@ pub async fn observe(
         .into_iter()
         .filter(|(_, pod)| pod.instance.as_ref().is_some_and(|pod| pod.is_copying));
     let mut containers: Vec<_> = instances.map(|(key, _)| (key.name.to_string(), COPY_DATA)).collect();
-    let (now, last) = (cx.clock.moment(), cx.shards.with(shard, |known| known.copies.take()));
+    let (now, last) = (cx.clock.moment(), cx.memory.with(shard, |known| known.copies.take()));
     if containers.is_empty() && !is_restoring {
         return None;
     }
@@ -48,7 +47,7 @@ pub async fn observe(
             containers.into_iter().map(|(pod, container)| read(&api, cx, pod, container)).collect();
         (at, copies) = (now, join_all(readings).await.into_iter().flatten().collect());
     }
-    cx.shards.with(shard, |known| known.copies = Some((at, copies.clone())));
+    cx.memory.with(shard, |known| known.copies = Some((at, copies.clone())));
     Some(copies)
 }
 

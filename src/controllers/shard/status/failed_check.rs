@@ -4,7 +4,7 @@
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
 
-use crate::controllers::runtime::context::Context;
+use crate::controllers::shard::Context;
 use crate::controllers::shard::backups::is_moving;
 use crate::controllers::shard::observe::pods;
 use crate::observe::FailedCheck;

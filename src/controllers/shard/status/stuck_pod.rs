@@ -5,7 +5,7 @@ use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
 
-use crate::controllers::runtime::context::Context;
+use crate::controllers::shard::Context;
 use crate::controllers::shard::observe::pods;
 use crate::observe::{ObjectKey, PodPlacement};
 

@@ -20,7 +20,7 @@ use multigres_planner::logins::{is_verifier_of, pooler_password, set_password};
 use multigres_planner::shard::Wait;
 
 use crate::controllers::child::topology;
-use crate::controllers::runtime::context::Context;
+use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::status::Trouble;
 
@@ -97,7 +97,7 @@ fn is_recorded(shard: &MultiShard, secret: &Secret) -> bool {
 
 /// Lets the next status record the version of a Secret.
 pub fn record(shard: &MultiShard, cx: &Context, secret: &Secret) {
-    cx.shards.with(shard, |known| known.password.version = secret.resource_version());
+    cx.memory.with(shard, |known| known.password.version = secret.resource_version());
 }
 
 /// Takes the next step of a change. Returns true once PostgreSQL has the password.
@@ -125,15 +125,15 @@ pub async fn apply(
 /// After a failure, the next check tries again.
 pub async fn revert_manual_change(shard: &MultiShard, cx: &Context) {
     if !cx
-        .shards
+        .memory
         .with(shard, |known| known.password.begin_check(shard.metadata.generation, cx.clock.moment()))
     {
         return;
     }
     let Ok(Some(verifier)) = topology::execute(shard, cx, VERIFIER.to_owned()).await else { return };
-    let Some(password) = cx.shards.with(shard, |known| known.password.to_compare(&verifier)) else { return };
+    let Some(password) = cx.memory.with(shard, |known| known.password.to_compare(&verifier)) else { return };
     if is_verifier_of(&verifier, &password) {
-        cx.shards.with(shard, |known| known.password.record_match(verifier));
+        cx.memory.with(shard, |known| known.password.record_match(verifier));
     } else if set(shard, cx, &password).await.is_ok() {
         let note = format!(
             "The password of {SUPERUSER} was changed in PostgreSQL and reverted; to change it, edit Secret {}",
