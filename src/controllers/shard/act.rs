@@ -244,16 +244,15 @@ impl Actor<'_> {
             }
             sleep(HURRIED_CHECKPOINT).await;
         };
-        let (topology, events) = (cx.topology.clone(), cx.events.clone());
-        let (spec, about) = (shard.spec.clone(), shard.object_ref(&()));
         let clients = routes::PrimaryService(shard.clone(), cx.clone());
         cx.memory.tasks.spawn(async move {
-            let result = topology.hand_over(&global, &spec, &order, Box::pin(hurry), &clients).await;
+            let routes::PrimaryService(shard, cx) = &clients;
+            let result = cx.topology.hand_over(&global, &shard.spec, &order, Box::pin(hurry), &clients).await;
             drop(running);
             if let Err(why) = result {
                 let note = format!("Pod {} could not hand over to {}: {why}", order.from, order.to);
                 tracing::warn!(note, "a handover failed");
-                events.warning(&about, EventReason::HandoverFailed, note).await;
+                cx.events.warning(&shard.object_ref(&()), EventReason::HandoverFailed, note).await;
             }
         });
         let note = format!("Pod {from} hands over to {to}: {cause}");
@@ -284,24 +283,24 @@ impl Actor<'_> {
         let (global, id) = self.pooler(pod).await?;
         let Some(uid) = state.living(pod).map(|pod| pod.uid.clone()) else { return Ok(()) };
         let Some(running) = Running::begin(shard, cx, Task::Repair(pod.to_owned())) else { return Ok(()) };
-        let (topology, events, metrics, clock) =
-            (cx.topology.clone(), cx.events.clone(), cx.metrics.clone(), cx.clock);
-        let (spec, about, pod) = (shard.spec.clone(), shard.object_ref(&()), pod.to_owned());
+        let (tasks, cx) = (&cx.memory.tasks, cx.clone());
+        let (shard, about, pod) = (shard.clone(), shard.object_ref(&()), pod.to_owned());
         tracing::info!(pod, "the instance does not follow the primary; rewinding it");
-        cx.memory.tasks.spawn(async move {
-            let result = topology.rewind_pooler(&global, &spec, &id).await;
+        tasks.spawn(async move {
+            let result = cx.topology.rewind_pooler(&global, &shard.spec, &id).await;
             let is_supported = !result.as_ref().is_err_and(crate::topology::Error::is_unimplemented);
-            running.end(|known| known.planner.note_rewind(&uid, is_supported, clock.moment()));
+            cx.memory.with(&shard, |known| known.planner.note_rewind(&uid, is_supported, cx.clock.moment()));
+            drop(running);
             match result {
                 Ok(()) => {
-                    metrics.repaired(RepairKind::Rewound);
+                    cx.metrics.repaired(RepairKind::Rewound);
                     let note = format!("Pod {pod} did not follow the primary and was rewound to it");
-                    events.of_pod(&about, &pod, EventReason::InstanceRewound, note).await;
+                    cx.events.of_pod(&about, &pod, EventReason::InstanceRewound, note).await;
                 }
                 Err(error) if is_supported => {
                     let note =
                         format!("Pod {pod} does not follow the primary and could not be rewound: {error}");
-                    events.warning(&about, EventReason::RewindFailed, note).await;
+                    cx.events.warning(&about, EventReason::RewindFailed, note).await;
                 }
                 Err(_) => {}
             }

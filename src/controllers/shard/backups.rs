@@ -14,8 +14,8 @@ mod tasks;
 
 use std::sync::Arc;
 
+use kube::ResourceExt;
 use kube::runtime::reflector::ObjectRef;
-use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, Truth, condition};
 use multigres_planner::backup::part;
@@ -24,7 +24,7 @@ use multigres_planner::shard::{Activity, BackupRequest, BackupStep, BackupWait, 
 use multigres_planner::upkeep::repository::Found;
 
 use self::readers::{has_reader, is_copying};
-use self::records::{Records, is_about, key};
+use self::records::{is_about, key};
 use self::report::{announce, report};
 use self::schedules::follow;
 use self::tasks::{Order, TaskContext};
@@ -78,10 +78,8 @@ pub async fn keep_up(
     if !shard.spec.paused {
         next = if shard.spec.leads_database() { follow(shard, cx, next).await } else { None };
         if cx.memory.backups.note_wait(shard.uid_str(), wait) {
-            for (reference, _) in
-                state.backups.requests.iter().filter_map(|request| record(cx, &request.record))
-            {
-                cx.stores.backups.waker.wake(reference);
+            for open in state.backups.requests.iter().filter_map(|request| record(cx, &request.record)) {
+                cx.stores.backups.waker.wake(ObjectRef::from_obj(&*open));
             }
         }
         maintain(shard, cx, state, activity).await;
@@ -104,23 +102,16 @@ pub async fn start(shard: &MultiShard, cx: &Context, roles: &Roles, step: &Backu
         BackupStep::Find { pod, .. } => (pod.as_str(), false),
         BackupStep::GiveUp { .. } => ("", false),
     };
-    let Some((reference, record)) = record(cx, uid) else { return };
-    let order = Order {
-        record,
-        reference,
-        uid: uid.clone(),
-        pod: pod.to_owned(),
-        roles: roles.clone(),
-        from_primary,
-    };
+    let Some(record) = record(cx, uid) else { return };
+    let order = Order { record, pod: pod.to_owned(), roles: roles.clone(), from_primary };
     let Some(context) = task_context(shard, cx).await else { return };
     // A standby needs its primary to start and to finish a backup.
     let pods: Vec<&str> = [pod].into_iter().chain(roles.primary.as_deref()).collect();
     let Some(task) = cx.memory.backups.begin(shard, &pods, !pod.is_empty()) else { return };
     match step {
-        BackupStep::Take { .. } => context.clone().run(task, context.take(order)),
-        BackupStep::Find { .. } => context.clone().run(task, context.find(order)),
-        BackupStep::GiveUp { .. } => context.clone().run(task, context.give_up(order)),
+        BackupStep::Take { .. } => task.run(cx.fence.clone(), context.take(order)),
+        BackupStep::Find { .. } => task.run(cx.fence.clone(), context.find(order)),
+        BackupStep::GiveUp { .. } => task.run(cx.fence.clone(), context.give_up(order)),
     }
 }
 
@@ -152,7 +143,7 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
         && let Some(task) = cx.memory.backups.begin(shard, &[primary], false)
     {
         cx.memory.backups.known(uid, |known| known.repository.note_expiry(&expiry));
-        context.clone().run(task, context.expire(pooler(roles, primary), expiry));
+        task.run(cx.fence.clone(), context.expire(pooler(roles, primary), expiry));
     }
 }
 
@@ -184,25 +175,14 @@ async fn access(shard: &MultiShard, cx: &Context) -> Option<Access> {
 }
 
 async fn task_context(shard: &MultiShard, cx: &Context) -> Option<TaskContext> {
-    Some(TaskContext {
-        topology: cx.topology.clone(),
-        global: access(shard, cx).await?,
-        shard: shard.spec.clone(),
-        uid: shard.uid().unwrap_or_default(),
-        key: key(shard),
-        about: shard.object_ref(&()),
-        records: Records::of(cx),
-        backups: cx.memory.backups.clone(),
-        events: cx.events.clone(),
-        fence: cx.fence.clone(),
-    })
+    let global = access(shard, cx).await?;
+    Some(TaskContext { cx: cx.clone(), global, shard: Box::new(shard.clone()), key: key(shard) })
 }
 
 /// The unfinished MultigresBackup with this uid.
-fn record(cx: &Context, uid: &str) -> Option<(ObjectRef<MultigresBackup>, Arc<MultigresBackup>)> {
+fn record(cx: &Context, uid: &str) -> Option<Arc<MultigresBackup>> {
     let open = cx.memory.backups.open_records().into_iter();
-    open.filter_map(|reference| Some((reference.clone(), cx.stores.backups.get(&reference)?)))
-        .find(|(_, record)| record.uid().as_deref() == Some(uid))
+    open.filter_map(|reference| cx.stores.backups.get(&reference)).find(|record| record.uid_str() == uid)
 }
 
 /// The unfinished MultigresBackups that still need a backup of this shard.

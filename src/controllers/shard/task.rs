@@ -28,11 +28,6 @@ impl Running {
         shards.update(shard.uid_str(), |known| known.task = Some(task));
         Self { shards, uid: shard.uid_str().to_owned(), waker, shard: ObjectRef::from_obj(shard) }
     }
-
-    /// Ends the task, and stores its result.
-    pub(super) fn end(self, note: impl FnOnce(&mut Remembered)) {
-        self.shards.update(&self.uid, note);
-    }
 }
 
 impl Drop for Running {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kube::Resource;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::{Moment, Reason};
@@ -97,27 +98,25 @@ pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, writes: bool
         && let Some(task) = cx.memory.backups.begin(shard, &[primary], false)
     {
         cx.memory.backups.known(uid, |known| known.mark.begin_check(cx.clock.moment()));
-        context.clone().run(task, context.mark());
+        task.run(cx.fence.clone(), mark(context));
     }
     true
 }
 
-impl TaskContext {
-    async fn mark(self) {
-        let state = match self.topology.mark_backups(&self.global, &self.shard).await {
-            Ok(None) | Err(Error::Absent) => State::Own,
-            Ok(Some(why)) => State::Foreign(format!("Backups, their expiry and new instances wait: {why}.")),
-            Err(error) => {
-                tracing::warn!(shard = self.about.name, %error, "no backup expires until its owner is known");
-                if self.backups.known(&self.uid, |known| known.mark.count_failure()) {
-                    let note = format!("No backup expires until the owner of the prefix is known: {error}");
-                    self.events.warning(&self.about, EventReason::BackupsNotExpired, note).await;
-                }
-                return;
+async fn mark(TaskContext { cx, global, shard, .. }: TaskContext) {
+    let state = match cx.topology.mark_backups(&global, &shard.spec).await {
+        Ok(None) | Err(Error::Absent) => State::Own,
+        Ok(Some(why)) => State::Foreign(format!("Backups, their expiry and new instances wait: {why}.")),
+        Err(error) => {
+            tracing::warn!(shard = shard.metadata.name, %error, "no backup expires until its owner is known");
+            if cx.memory.backups.known(shard.uid_str(), |known| known.mark.count_failure()) {
+                let note = format!("No backup expires until the owner of the prefix is known: {error}");
+                cx.events.warning(&shard.object_ref(&()), EventReason::BackupsNotExpired, note).await;
             }
-        };
-        self.backups.known(&self.uid, |known| known.mark = Mark { state, failures: 0, ..known.mark });
-    }
+            return;
+        }
+    };
+    cx.memory.backups.known(shard.uid_str(), |known| known.mark = Mark { state, failures: 0, ..known.mark });
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::mark::Mark;
 use crate::controllers::runtime::stores::Waker;
+use crate::election::Fence;
 use crate::memory::{Gathered, Memories, PerObject};
 use crate::metrics::ShardGauges;
 use crate::observe::{Change, ObjectKey};
@@ -84,7 +85,21 @@ pub struct TaskHandle {
     shard: ObjectRef<MultiShard>,
     uid: String,
     /// Cancelled when the task should be given up, because the pod of the pooler or of the primary is terminating.
-    pub stop: CancellationToken,
+    stop: CancellationToken,
+}
+
+impl TaskHandle {
+    /// Runs the task until it ends, this process loses leadership, or a pod that it needs terminates.
+    pub fn run(self, fence: Fence, work: impl Future<Output = ()> + Send + 'static) {
+        tokio::spawn(async move {
+            tokio::select! {
+                () = work => {}
+                () = self.stop.cancelled() => tracing::info!("canceled a backup task: its pod is terminating"),
+                () = fence.closed() => tracing::info!("canceled a backup task: leadership was lost"),
+            }
+            drop(self);
+        });
+    }
 }
 
 impl Drop for TaskHandle {
@@ -134,11 +149,7 @@ impl Backups {
 
     /// Stores the reason why no backup of a shard starts. Returns true if it is a new one.
     pub fn note_wait(&self, shard: &str, wait: Option<BackupWait>) -> bool {
-        self.shards.update(shard, |known| {
-            let is_new = known.wait != wait;
-            known.wait = wait;
-            is_new
-        })
+        self.shards.update(shard, |known| std::mem::replace(&mut known.wait, wait) != known.wait)
     }
 
     /// Reason why no backup of a shard starts.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use kube::api::{Api, Patch, PatchParams};
 use kube::runtime::reflector::ObjectRef;
-use kube::{Client, Resource, ResourceExt};
+use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, ShardBackup};
@@ -14,9 +14,7 @@ use multigres_planner::backup::part::ShardId;
 use multigres_planner::shard::BackupWait;
 use serde_json::json;
 
-use crate::api_error;
 use crate::client::timed_out;
-use crate::clock::Clock;
 use crate::controllers::runtime::context::{Error, STATUS_MANAGER};
 use crate::controllers::runtime::controller::Controlled;
 use crate::controllers::runtime::statuses::printable;
@@ -29,97 +27,74 @@ const RECONCILE_INTERVAL: Duration = Duration::from_secs(30);
 /// Number of attempts to write a status that others write at the same time.
 const ATTEMPTS: usize = 5;
 
-/// Access to MultigresBackups.
-#[derive(Clone)]
-pub struct Records {
-    pub client: Client,
-    pub stores: Stores,
-    pub clock: Clock,
+pub fn api(cx: &Context, cached: &MultigresBackup) -> Api<MultigresBackup> {
+    Api::namespaced(cx.client.clone(), cached.namespace_str())
 }
 
-impl Records {
-    /// Uses the client, the caches and the clock of the controllers.
-    pub fn of(cx: &Context) -> Self {
-        Self { client: cx.client.clone(), stores: cx.stores.clone(), clock: cx.clock }
-    }
+/// Reads a MultigresBackup from the API server.
+pub async fn read(cx: &Context, cached: &MultigresBackup) -> kube::Result<Option<MultigresBackup>> {
+    Ok(api(cx, cached).get_opt(&cached.name_any()).await?.filter(|record| record.uid() == cached.uid()))
+}
 
-    fn api(&self, reference: &ObjectRef<MultigresBackup>) -> Api<MultigresBackup> {
-        Api::namespaced(self.client.clone(), reference.namespace.as_deref().unwrap_or_default())
-    }
-
-    /// Reads a MultigresBackup from the API server.
-    pub async fn read(
-        &self,
-        reference: &ObjectRef<MultigresBackup>,
-        uid: &str,
-    ) -> kube::Result<Option<MultigresBackup>> {
-        Ok(self.api(reference).get_opt(&reference.name).await?.filter(|record| record.uid_str() == uid))
-    }
-
-    /// Changes the status of a MultigresBackup, unless it has finished or was deleted. Returns the object if the
-    /// status changed. Never overwrites changes that others have made since it was read.
-    pub async fn update(
-        &self,
-        reference: &ObjectRef<MultigresBackup>,
-        uid: &str,
-        wait: Option<&BackupWait>,
-        change: impl Fn(&mut Vec<ShardBackup>) + Sync,
-    ) -> Result<Option<MultigresBackup>, Error> {
-        let api = self.api(reference);
-        let failed = |error: kube::Error| {
-            if timed_out(&error) {
-                Error::StatusTimedOut(reference.name.clone())
-            } else {
-                Error::Status(reference.name.clone(), Box::new(error))
-            }
-        };
-        for attempt in 1.. {
-            let Some(record) = self.read(reference, uid).await.map_err(failed)? else {
-                return Ok(None);
-            };
-            if record.status.as_ref().is_some_and(MultigresBackupStatus::has_ended) {
-                return Ok(None);
-            }
-            let mut parts = record.status.as_ref().map(|status| status.shards.clone()).unwrap_or_default();
-            change(&mut parts);
-            let status = record::status(&record, parts, &self.shards(&record), wait, &self.clock.now());
-            if record.status.as_ref() == Some(&status) {
-                return Ok(None);
-            }
-            match self.write(&api, &record, &status).await {
-                Ok(written) => return Ok(Some(written)),
-                Err(kube::Error::Api(status)) if status.code == 404 => return Ok(None),
-                Err(kube::Error::Api(status)) if status.code == 409 && attempt < ATTEMPTS => {}
-                Err(error) => return Err(failed(error)),
-            }
+/// Changes the status of a MultigresBackup, unless it has finished or was deleted. Returns the object if the
+/// status changed. Never overwrites changes that others have made since it was read.
+pub async fn update(
+    cx: &Context,
+    cached: &MultigresBackup,
+    wait: Option<&BackupWait>,
+    change: impl Fn(&mut Vec<ShardBackup>) + Sync,
+) -> Result<Option<MultigresBackup>, Error> {
+    let failed = |error: kube::Error| {
+        if timed_out(&error) {
+            Error::StatusTimedOut(cached.name_any())
+        } else {
+            Error::Status(cached.name_any(), Box::new(error))
         }
-        Ok(None)
+    };
+    for attempt in 1.. {
+        let Some(record) = read(cx, cached).await.map_err(failed)? else {
+            return Ok(None);
+        };
+        if record.status.as_ref().is_some_and(MultigresBackupStatus::has_ended) {
+            return Ok(None);
+        }
+        let mut parts = record.status.as_ref().map(|status| status.shards.clone()).unwrap_or_default();
+        change(&mut parts);
+        let status = record::status(&record, parts, &shards(cx, &record), wait, &cx.clock.now());
+        if record.status.as_ref() == Some(&status) {
+            return Ok(None);
+        }
+        match write(cx, &record, &status).await {
+            Ok(written) => return Ok(Some(written)),
+            Err(kube::Error::Api(status)) if status.code == 404 => return Ok(None),
+            Err(kube::Error::Api(status)) if status.code == 409 && attempt < ATTEMPTS => {}
+            Err(error) => return Err(failed(error)),
+        }
     }
+    Ok(None)
+}
 
-    async fn write(
-        &self,
-        api: &Api<MultigresBackup>,
-        record: &MultigresBackup,
-        status: &MultigresBackupStatus,
-    ) -> kube::Result<MultigresBackup> {
-        let metadata = json!({
-            "name": record.name_any(), "uid": record.uid(), "resourceVersion": record.resource_version(),
-        });
-        let patch = json!({
-            "apiVersion": MultigresBackup::api_version(&()), "kind": MultigresBackup::kind(&()),
-            "metadata": metadata, "status": printable(status),
-        });
-        let params = PatchParams::apply(STATUS_MANAGER).force();
-        api.patch_status(&record.name_any(), &params, &Patch::Apply(&patch)).await
-    }
+async fn write(
+    cx: &Context,
+    record: &MultigresBackup,
+    status: &MultigresBackupStatus,
+) -> kube::Result<MultigresBackup> {
+    let metadata = json!({
+        "name": record.name_any(), "uid": record.uid(), "resourceVersion": record.resource_version(),
+    });
+    let patch = json!({
+        "apiVersion": MultigresBackup::api_version(&()), "kind": MultigresBackup::kind(&()),
+        "metadata": metadata, "status": printable(status),
+    });
+    let params = PatchParams::apply(STATUS_MANAGER).force();
+    api(cx, record).patch_status(&record.name_any(), &params, &Patch::Apply(&patch)).await
+}
 
-    /// The shards of the database that a MultigresBackup names.
-    fn shards(&self, record: &MultigresBackup) -> Vec<ShardId> {
-        let mut shards: Vec<ShardId> =
-            of_database(&self.stores, record).iter().map(|shard| key(shard)).collect();
-        shards.sort();
-        shards
-    }
+/// The shards of the database that a MultigresBackup names.
+fn shards(cx: &Context, record: &MultigresBackup) -> Vec<ShardId> {
+    let mut shards: Vec<ShardId> = of_database(&cx.stores, record).iter().map(|shard| key(shard)).collect();
+    shards.sort();
+    shards
 }
 
 /// The key of a shard in a MultigresBackup.
@@ -164,9 +139,7 @@ impl Controlled for MultigresBackup {
         let wait = shards
             .iter()
             .find_map(|shard| held_back(shard).or_else(|| cx.memory.backups.wait(shard.uid_str())));
-        let reference = ObjectRef::from_obj(self.as_ref());
-        let uid = self.uid_str();
-        Records::of(&cx).update(&reference, uid, wait.as_ref(), |_| {}).await?;
+        update(&cx, &self, wait.as_ref(), |_| {}).await?;
         Ok(Some(RECONCILE_INTERVAL))
     }
 }
@@ -178,11 +151,6 @@ fn held_back(shard: &MultiShard) -> Option<BackupWait> {
     } else {
         (!shard.is_initialized()).then_some(BackupWait::NoData)
     }
-}
-
-/// Text of an error and its causes.
-pub fn in_words(error: &Error) -> String {
-    api_error::chain(error)
 }
 
 #[cfg(test)]

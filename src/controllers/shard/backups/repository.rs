@@ -43,20 +43,18 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
         mends: !state.is_paused && state.foreign.is_none(),
         commits: before.map(|before| before.survey.commits.clone()).unwrap_or_default(),
     };
-    let (topology, fence, clock, spec) =
-        (cx.topology.clone(), cx.fence.clone(), cx.clock, shard.spec.clone());
-    let (waker, reference) = (cx.stores.shards.waker.clone(), ObjectRef::from_obj(shard));
+    let (cx, spec, reference) = (cx.clone(), shard.spec.clone(), ObjectRef::from_obj(shard));
     tokio::spawn(async move {
         let survey = tokio::select! {
-            survey = timeout(OUTDATED, topology.survey(&global, &spec, &order)) => survey,
-            () = fence.closed() => return,
+            survey = timeout(OUTDATED, cx.topology.survey(&global, &spec, &order)) => survey,
+            () = cx.fence.closed() => return,
         };
         match survey {
             Ok(Ok(survey)) => {
-                let found = Found::new(survey, occasion, clock.moment());
+                let found = Found::new(survey, occasion, cx.clock.moment());
                 backups.known(&uid, |known| known.repository.end(found));
                 drop(running);
-                waker.wake(reference);
+                cx.stores.shards.waker.wake(reference);
             }
             Ok(Err(error)) => tracing::info!(shard = reference.name, %error, "the repository is not known"),
             Err(_) => tracing::warn!(shard = reference.name, "the repository does not answer"),

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
-use kube::api::{Api, DeleteParams, ObjectMeta, Preconditions};
-use kube::runtime::reflector::ObjectRef;
+use kube::api::{DeleteParams, ObjectMeta, Preconditions};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::schedule::Schedule;
 use multigres_crds::v1alpha1::{
@@ -16,7 +15,7 @@ use multigres_crds::v1alpha1::{
 use multigres_crds::{labels, names};
 use multigres_planner::backup::{due, next, obsolete};
 
-use super::records::{Records, in_words, is_about, key, of_database, place};
+use super::records::{api, is_about, key, of_database, place, update};
 use crate::api_error;
 use crate::apply::post_params;
 use crate::controllers::shard::Context;
@@ -98,7 +97,6 @@ fn record_of_shard(shard: &MultiShard, name: String, schedule: &str, type_: Back
 
 /// Lets a MultigresBackup fail for the shards that have not begun it, so that they report this and no requests pile up.
 async fn overtake(cx: &Context, record: &MultigresBackup, now: Timestamp) {
-    let (records, reference) = (Records::of(cx), ObjectRef::from_obj(record));
     for shard in of_database(&cx.stores, record) {
         let key = key(&shard);
         let known = record.status.as_ref().map_or(&[][..], |status| &status.shards);
@@ -112,8 +110,8 @@ async fn overtake(cx: &Context, record: &MultigresBackup, now: Timestamp) {
                 parts.push(failed);
             }
         };
-        if let Err(error) = records.update(&reference, record.uid_str(), None, fail).await {
-            tracing::warn!(record = reference.name, "not marked as failed: {}", in_words(&error));
+        if let Err(error) = update(cx, record, None, fail).await {
+            tracing::warn!(record = record.name_any(), "not marked as failed: {}", api_error::chain(&error));
         }
     }
 }
@@ -154,8 +152,7 @@ fn new_record(shard: &MultiShard, name: String, schedule: &str, type_: BackupTyp
 
 /// Creates a MultigresBackup. The name of a run's depends only on the run, so it is created only once.
 async fn create(cx: &Context, record: &MultigresBackup) -> kube::Result<()> {
-    let api: Api<MultigresBackup> = Api::namespaced(cx.client.clone(), record.namespace_str());
-    match api.create(&post_params(), record).await {
+    match api(cx, record).create(&post_params(), record).await {
         Ok(_) => {
             tracing::info!(record = record.name_any(), "a backup is due");
             cx.metrics.wrote("MultigresBackup", "create");
@@ -171,11 +168,9 @@ async fn create(cx: &Context, record: &MultigresBackup) -> kube::Result<()> {
 /// Deletes old MultigresBackups of schedules. Their backups stay.
 async fn prune(cx: &Context, records: &[Arc<MultigresBackup>]) {
     for record in obsolete(records) {
-        let namespace = record.namespace_str();
-        let api: Api<MultigresBackup> = Api::namespaced(cx.client.clone(), namespace);
         let preconditions = Preconditions { uid: record.uid(), resource_version: None };
         let params = DeleteParams { preconditions: Some(preconditions), ..DeleteParams::default() };
-        match api.delete(&record.name_any(), &params).await {
+        match api(cx, record).delete(&record.name_any(), &params).await {
             Ok(_) => cx.metrics.wrote("MultigresBackup", "delete"),
             Err(error) => {
                 tracing::debug!(

@@ -6,24 +6,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::ObjectReference;
-use kube::Resource;
 use kube::runtime::events::EventType;
 use kube::runtime::reflector::ObjectRef;
+use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{MultiShardSpec, MultigresBackup, ShardBackup, Truth};
+use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, ShardBackup, Truth};
 use multigres_planner::backup::limit::is_overdue;
 use multigres_planner::backup::part::{self, Attempt, ShardId};
 use tokio::time::sleep;
 
-use super::memory::{Backups, TaskHandle};
-use super::pooler;
-use super::records::{Records, in_words};
+use super::{pooler, records};
+use crate::api_error;
 use crate::controllers::runtime::intervals::POLL_INTERVAL;
-use crate::election::Fence;
-use crate::events::{EventReason, Events};
+use crate::controllers::shard::Context;
+use crate::events::EventReason;
 use crate::status::progress;
-use crate::topology::{Access, BackupOrder, Expiry, Id, Roles, Run, StoredBackup, Topology};
+use crate::topology::{Access, BackupOrder, Expiry, Id, Roles, Run, StoredBackup};
 
 /// Shortest and longest time between two looks at a backup. Each starts programs beside the copy, and slows it.
 const LOOK_INTERVALS: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(10));
@@ -37,26 +35,16 @@ const PASSING: [&str; 6] = ["[050]", "[056]", "[057]", "[063]", "terminated unex
 const REPEAT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A shard, and everything that its tasks need.
-#[derive(Clone)]
 pub struct TaskContext {
-    pub topology: Arc<dyn Topology>,
+    pub cx: Context,
     pub global: Access,
-    pub shard: MultiShardSpec,
-    /// Uid of the shard.
-    pub uid: String,
+    pub shard: Box<MultiShard>,
     pub key: ShardId,
-    pub about: ObjectReference,
-    pub records: Records,
-    pub backups: Arc<Backups>,
-    pub events: Events,
-    pub fence: Fence,
 }
 
 /// A backup that a MultigresBackup requests.
 pub struct Order {
     pub record: Arc<MultigresBackup>,
-    pub reference: ObjectRef<MultigresBackup>,
-    pub uid: String,
     pub pod: String,
     /// The roles for which it was planned.
     pub roles: Roles,
@@ -87,23 +75,9 @@ fn damage(StoredBackup { id, complete, .. }: &StoredBackup) -> Option<String> {
 }
 
 impl TaskContext {
-    /// Runs a task until it ends, this process loses leadership, or a pod that the task needs terminates.
-    pub fn run(self, task: TaskHandle, work: impl Future<Output = ()> + Send + 'static) {
-        let fence = self.fence;
-        tokio::spawn(async move {
-            let stop = task.stop.clone();
-            tokio::select! {
-                () = work => {}
-                () = stop.cancelled() => tracing::info!("canceled a backup task: its pod is terminating"),
-                () = fence.closed() => tracing::info!("canceled a backup task: leadership was lost"),
-            }
-            drop(task);
-        });
-    }
-
     /// Lets an instance take a backup. The attempt is recorded first, so that another process can follow it.
     pub async fn take(self, order: Order) {
-        let now = self.records.clock.now().0;
+        let now = self.cx.clock.now().0;
         let attempt = Attempt { pod: &order.pod, from_primary: order.from_primary, now };
         let begun = self.key.begin(self.key.job(&order.record), attempt);
         let written = self.write(&order, |parts| replace(parts, begun.clone())).await;
@@ -112,10 +86,10 @@ impl TaskContext {
             return;
         }
         let (pod, type_) = (&order.pod, order.record.spec.type_.as_str());
-        tracing::info!(record = order.reference.name, pod, type_, "a backup begins");
+        tracing::info!(record = order.record.name_any(), pod, type_, "a backup begins");
         let attempt = order.attempt(&begun, order.roles.term);
-        if let Err(error) = self.topology.begin_backup(&self.global, &self.shard, &attempt).await {
-            tracing::warn!(record = order.reference.name, %error, "the backup may not have begun");
+        if let Err(error) = self.cx.topology.begin_backup(&self.global, &self.shard.spec, &attempt).await {
+            tracing::warn!(record = order.record.name_any(), %error, "the backup may not have begun");
             sleep(REPEAT_INTERVAL).await;
         }
         self.follow(&order, &begun).await;
@@ -124,7 +98,7 @@ impl TaskContext {
     /// Follows an attempt that no task waits for.
     pub async fn find(self, order: Order) {
         // The cache may show an earlier attempt, and a look at that would end the current one.
-        let Ok(Some(record)) = self.records.read(&order.reference, &order.uid).await else {
+        let Ok(Some(record)) = records::read(&self.cx, &order.record).await else {
             return sleep(LOOK_INTERVALS.0).await;
         };
         let mut parts = record.status.iter().flat_map(|status| &status.shards);
@@ -136,7 +110,7 @@ impl TaskContext {
 
     /// Records the progress and the result of an attempt. If the instance does not answer, the planner decides again.
     async fn follow(&self, order: &Order, part: &ShardBackup) {
-        let (clock, name) = (self.records.clock, &order.reference.name);
+        let (clock, name) = (self.cx.clock, order.record.name_any());
         let began = clock.moment();
         let (mut led, mut written) = (began, began);
         // Each pooler runs several programs for its status, which slows the copy. So a running one needs no new roles.
@@ -147,7 +121,7 @@ impl TaskContext {
             let is_fresh = recent.is_none();
             let roles = match recent {
                 Some(roles) => roles,
-                None => self.topology.roles(&self.global, &self.shard).await,
+                None => self.cx.topology.roles(&self.global, &self.shard.spec).await,
             };
             let now = clock.moment();
             // Busy poolers may not prove that writes are served.
@@ -158,12 +132,12 @@ impl TaskContext {
             } else if !is_led && now.since(led) < UNLED {
                 continue;
             }
-            let record = self.records.stores.backups.get(&order.reference);
+            let record = self.cx.stores.backups.get(&ObjectRef::from_obj(&*order.record));
             let mut attempt = order.attempt(part, roles.term);
-            if !is_led || record.is_none_or(|record| record.uid_str() != order.uid) {
+            if !is_led || record.is_none_or(|record| record.uid_str() != order.record.uid_str()) {
                 "cancelled".clone_into(&mut attempt.attempt);
             }
-            match self.topology.look_at_backup(&self.global, &attempt).await {
+            match self.cx.topology.look_at_backup(&self.global, &attempt).await {
                 Ok(Run::Running(output)) => {
                     known = Some(roles);
                     if now.since(written)
@@ -182,7 +156,12 @@ impl TaskContext {
                 _ if !is_fresh => continue,
                 Ok(Run::Failed(why)) => {
                     tracing::warn!(record = name, why, "no backup");
-                    let may_repeat = || self.backups.known(&self.uid, |known| known.may_repeat(&part.job_id));
+                    let may_repeat = || {
+                        self.cx
+                            .memory
+                            .backups
+                            .known(self.shard.uid_str(), |known| known.may_repeat(&part.job_id))
+                    };
                     if !(PASSING.iter().any(|error| why.contains(error)) && may_repeat()) {
                         return self.fail(order, why).await;
                     }
@@ -214,7 +193,7 @@ impl TaskContext {
     }
 
     async fn complete(&self, order: &Order, backup: &StoredBackup) {
-        self.backups.known(&self.uid, |known| known.repository.note_change());
+        self.cx.memory.backups.known(self.shard.uid_str(), |known| known.repository.note_change());
         if let Some(why) = damage(backup) {
             return self.fail(order, why).await;
         }
@@ -222,24 +201,24 @@ impl TaskContext {
         {
             return;
         }
-        let note = format!("Backup {} was taken for MultigresBackup {}", backup.id, order.reference.name);
-        let record = order.record.object_ref(&());
-        self.events.with(EventType::Normal, &self.about, record, EventReason::BackupTaken, note).await;
+        let note = format!("Backup {} was taken for MultigresBackup {}", backup.id, order.record.name_any());
+        let (about, record) = (self.shard.object_ref(&()), order.record.object_ref(&()));
+        self.cx.events.with(EventType::Normal, &about, record, EventReason::BackupTaken, note).await;
     }
 
     async fn fail(&self, order: &Order, why: String) {
-        let now = self.records.clock.now().0;
+        let now = self.cx.clock.now().0;
         let failed = |part: &ShardBackup| part::failed(part, why.clone(), now);
         if self.write(order, |parts| self.change(parts, failed)).await.is_none() {
             return;
         }
-        self.backups.known(&self.uid, |known| {
+        self.cx.memory.backups.known(self.shard.uid_str(), |known| {
             known.failed = Some(now);
             known.repository.note_change();
         });
-        let note = format!("The backup for MultigresBackup {} failed: {why}", order.reference.name);
-        let record = order.record.object_ref(&());
-        self.events.with(EventType::Warning, &self.about, record, EventReason::BackupFailed, note).await;
+        let note = format!("The backup for MultigresBackup {} failed: {why}", order.record.name_any());
+        let (about, record) = (self.shard.object_ref(&()), order.record.object_ref(&()));
+        self.cx.events.with(EventType::Warning, &about, record, EventReason::BackupFailed, note).await;
     }
 
     /// Writes the status of the MultigresBackup, and triggers its reconciliation.
@@ -248,12 +227,10 @@ impl TaskContext {
         order: &Order,
         change: impl Fn(&mut Vec<ShardBackup>) + Sync,
     ) -> Option<MultigresBackup> {
-        let written = self.records.update(&order.reference, &order.uid, None, change).await;
-        self.records.stores.backups.waker.wake(order.reference.clone());
-        written
-            .inspect_err(|error| tracing::warn!(record = order.reference.name, "{}", in_words(error)))
-            .ok()
-            .flatten()
+        let written = records::update(&self.cx, &order.record, None, change).await;
+        self.cx.stores.backups.waker.wake(ObjectRef::from_obj(&*order.record));
+        let record = order.record.name_any();
+        written.inspect_err(|error| tracing::warn!(record, "{}", api_error::chain(error))).ok().flatten()
     }
 
     fn change(&self, parts: &mut [ShardBackup], change: impl Fn(&ShardBackup) -> ShardBackup) {
@@ -270,17 +247,18 @@ impl TaskContext {
 
     /// Lets the primary expire backups.
     pub async fn expire(self, primary: Id, expiry: Expiry) {
-        let expired = self.topology.expire_backups(&self.global, &primary, &expiry).await;
-        let failed = expired.is_err().then(|| self.records.clock.moment());
-        self.backups.known(&self.uid, |known| known.repository.expiry_failed = failed);
+        let expired = self.cx.topology.expire_backups(&self.global, &primary, &expiry).await;
+        let failed = expired.is_err().then(|| self.cx.clock.moment());
+        self.cx.memory.backups.known(self.shard.uid_str(), |known| known.repository.expiry_failed = failed);
+        let about = self.shard.object_ref(&());
         if let Err(error) = expired {
             let note = format!("Old backups could not be removed: {error}");
-            return self.events.warning(&self.about, EventReason::BackupsNotExpired, note).await;
+            return self.cx.events.warning(&about, EventReason::BackupsNotExpired, note).await;
         }
         // Kubernetes merges these Events and keeps the first note, so the note names no backup.
         let ShardId { table_group, shard } = &self.key;
         let note = format!("Backups of shard {table_group}/{shard} were removed by the retention");
-        self.events.normal(&self.about, EventReason::BackupsExpired, note).await;
+        self.cx.events.normal(&about, EventReason::BackupsExpired, note).await;
     }
 }
 
