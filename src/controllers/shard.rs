@@ -1,4 +1,4 @@
-//! Reconciles a shard: observe, decide, act, and report the status.
+//! Reconciles a shard: observe, decide, act, keep up, and report the status.
 
 pub mod restore;
 
@@ -25,11 +25,12 @@ mod shard_map;
 mod status;
 mod superuser;
 mod task;
+mod upkeep;
 
 use std::time::Duration;
 
 use multigres_crds::v1alpha1::{MultiShard, MultiShardStatus};
-use multigres_planner::shard::decide;
+use multigres_planner::shard::{Activity, decide};
 
 pub use self::memory::Memory;
 use self::status::Findings;
@@ -47,8 +48,19 @@ impl Child for MultiShard {
 
     async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Findings, Report) {
         let mut seen = observe::observe(self, cx, pass.built).await;
-        let decision = cx.memory.with(self, |known| decide(&mut seen.state, &mut known.planner));
-        let done = act::act(self, cx, pass, &mut seen, &decision).await;
+        let mut decision = cx.memory.with(self, |known| decide(&mut seen.state, &mut known.planner));
+        // These come first, because clients wait, and because the action may end the primary.
+        routes::hurry(self, cx, &seen.state.roles, seen.asked).await;
+        primary::watch(self, cx, &seen.state.roles).await;
+        // A repair is taken while the snapshot is fresh. A step of a rollout needs the objects of its spec.
+        let repair = decision.action.as_ref().filter(|action| !action.is_planned());
+        let planned = decision.action.as_ref().filter(|action| action.is_planned());
+        let has_repaired = act::attempt(self, cx, pass, &mut seen, repair).await;
+        let jobs = upkeep::of_objects(self, cx, pass, &seen, &decision).await;
+        if has_repaired || act::attempt(self, cx, pass, &mut seen, planned).await {
+            decision.activity = Activity::Steps;
+        }
+        let done = upkeep::of_database(self, cx, pass, &seen.state, &decision, jobs).await;
         status::report(self, cx, seen, decision, done).await
     }
 

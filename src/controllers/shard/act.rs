@@ -1,4 +1,4 @@
-//! Carries out the decision about a shard. No other code evicts or deletes an instance, or changes a cohort.
+//! Carries out the arbiter's action. No other code evicts or deletes an instance, or changes a cohort.
 
 use std::time::Duration;
 
@@ -6,26 +6,20 @@ use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::Resource;
 use kube::api::{Api, ApiResource, DeleteParams, Preconditions};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{ImportStatus, MultiShard, Retention, Truth};
+use multigres_crds::v1alpha1::{MultiShard, Retention};
 use multigres_planner::Reason;
-use multigres_planner::shard::{Action, Activity, Cause, Decision, Departure, Outcome, ShardState};
+use multigres_planner::shard::{Action, Cause, Departure, Outcome, ShardState};
 use tokio::time::sleep;
 
-use super::backups::{self, BackupReport};
-use super::logins::{self, LoginReport};
+use super::backups;
 use super::memory::Task;
 use super::observe::Seen;
-use super::restore::{RestoreReport, while_paused};
 use super::superuser::{self, Review};
 use super::task::Running;
-use super::{
-    Context, extensions, failover, gateway_connections, import, joined, objects, primary, reserve, routes,
-    status,
-};
+use super::{Context, failover, routes};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
-use crate::controllers::lost_topology;
 use crate::events::EventReason;
 use crate::metrics::RepairKind;
 use crate::observe::ObjectKey;
@@ -37,87 +31,16 @@ const HURRIED_CHECKPOINT: Duration = Duration::from_secs(8);
 /// Grace period of a deadlocked pod, in seconds. Its pooler cannot shut down, and would use up the usual minute.
 const DEADLOCKED_GRACE: u32 = 3;
 
-/// The results of a pass, for the status.
-pub struct Done {
-    pub restore: RestoreReport,
-    pub import: Option<ImportStatus>,
-    pub logins: LoginReport,
-    /// The problem with an extension.
-    pub extensions: Option<Trouble>,
-    /// True if the shard ever had data.
-    pub initialized: Truth,
-    /// The backups, once it has data.
-    pub backups: Option<BackupReport>,
-}
-
-/// Applies the objects of a shard, takes the decided action, and sees to its roles and backups.
-pub async fn act(
-    shard: &MultiShard,
-    cx: &Context,
-    pass: &mut Pass<'_>,
-    seen: &mut Seen,
-    decision: &Decision,
-) -> Done {
-    // These come first, because clients wait, and because the action may end the primary.
-    routes::hurry(shard, cx, &seen.state.roles, seen.asked).await;
-    primary::watch(shard, cx, &seen.state.roles).await;
-    // A repair is taken while the snapshot is fresh. A step of a rollout needs the objects of its spec.
-    let mut has_acted = false;
-    if let Some(action) = decision.action.as_ref().filter(|action| !action.is_planned()) {
-        has_acted = attempt(shard, cx, pass, seen, action).await;
-    }
-    let (restore, import) = if shard.spec.paused {
-        (while_paused(shard), import::while_paused(shard, cx, &seen.state, &mut pass.result.troubles).await)
-    } else {
-        objects::apply(shard, cx, pass, seen, decision).await
-    };
-    pass.result.troubles.extend(routes::follow(shard, cx, seen, import.as_ref()).await);
-    if !shard.spec.paused {
-        import::guard_slot(shard, cx, import.as_ref()).await;
-    }
-    // The next pod of an instance needs the mark that this leaves.
-    joined::inspect(shard, cx, &seen.state).await;
-    if let Some(action) = decision.action.as_ref().filter(|action| action.is_planned()) {
-        has_acted = attempt(shard, cx, pass, seen, action).await;
-    }
-    gateway_connections::announce(shard, cx, &seen.state.roles).await;
-    reserve::keep_free(shard, cx, &seen.state).await;
-    let (state, activity) = (&seen.state, if has_acted { Activity::Steps } else { decision.activity });
-    let actor = Actor { shard, cx, state };
-    for departure in &decision.departures {
-        if let Err(trouble) = actor.deregister(departure).await {
-            tracing::warn!(trouble.message, "a pooler was not removed from the topology");
-        }
-    }
-    pass.result
-        .troubles
-        .extend(lost_topology::register_poolers(shard, cx, &decision.unregistered).await.err());
-    let (extensions, logins) = if import::is_unfinished(import.as_ref()) {
-        Default::default()
-    } else {
-        (extensions::apply(shard, cx, state).await, logins::apply(shard, cx, &state.roles).await)
-    };
-    let initialized = if restore.trouble.is_some() {
-        Truth::False
-    } else {
-        status::initialized(shard, cx, state, pass.built)
-    };
-    let backups = match initialized {
-        Truth::True => Some(backups::keep_up(shard, cx, state, decision.backup_wait.clone(), activity).await),
-        Truth::False | Truth::Unknown => None,
-    };
-    Done { restore, import, logins, extensions, initialized, backups }
-}
-
-/// Takes an action, and tells the planner its outcome. Returns true if it was done. The status shows why a step of a
+/// Takes an action, if any, and tells the planner its outcome. Returns true if it was done. The status shows why a step of a
 /// rollout failed. A repair is only tried again.
-async fn attempt(
+pub async fn attempt(
     shard: &MultiShard,
     cx: &Context,
     pass: &mut Pass<'_>,
     seen: &mut Seen,
-    action: &Action,
+    action: Option<&Action>,
 ) -> bool {
+    let Some(action) = action else { return false };
     let actor = Actor { shard, cx, state: &seen.state };
     let result =
         if pass.has_failed() { Ok(Outcome::Failed) } else { actor.take(action, &mut seen.password).await };
@@ -133,6 +56,16 @@ async fn attempt(
         (_, Err(trouble)) => tracing::warn!(trouble.message, "an instance is not repaired yet"),
     }
     outcome == Outcome::Done
+}
+
+/// Removes the poolers of instances that have left from the cohort and the topology.
+pub async fn deregister(shard: &MultiShard, cx: &Context, state: &ShardState, departures: &[Departure]) {
+    let actor = Actor { shard, cx, state };
+    for departure in departures {
+        if let Err(trouble) = actor.deregister(departure).await {
+            tracing::warn!(trouble.message, "a pooler was not removed from the topology");
+        }
+    }
 }
 
 /// Limits a deletion to the pod with this uid.

@@ -20,7 +20,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, Truth, condition};
 use multigres_planner::backup::part;
 use multigres_planner::backup::survey::{Chain, Fault};
-use multigres_planner::shard::{Activity, BackupRequest, BackupStep, BackupWait, Backups, ShardState};
+use multigres_planner::shard::{Activity, BackupRequest, BackupStep, Backups, Decision, ShardState};
 use multigres_planner::upkeep::repository::Found;
 
 use self::readers::{has_reader, is_copying};
@@ -62,14 +62,12 @@ pub fn is_moving(shard: &MultiShard) -> bool {
     shard.spec.former_repository(shard.status.as_ref()).is_some()
 }
 
-/// Follows the schedules, maintains the repository, and reports the status. `wait` is the reason why no requested
-/// backup starts.
+/// Follows the schedules, maintains the repository, and reports the status.  
 pub async fn keep_up(
     shard: &MultiShard,
     cx: &Context,
     state: &ShardState,
-    wait: Option<BackupWait>,
-    activity: Activity,
+    decision: &Decision,
 ) -> BackupReport {
     repository::survey(shard, cx, state).await;
     let before = shard.status.as_ref().and_then(|status| status.backup.as_ref());
@@ -77,12 +75,12 @@ pub async fn keep_up(
     // Runs that are due while the cluster is paused are made up afterwards.
     if !shard.spec.paused {
         next = if shard.spec.leads_database() { follow(shard, cx, next).await } else { None };
-        if cx.memory.backups.note_wait(shard.uid_str(), wait) {
+        if cx.memory.backups.note_wait(shard.uid_str(), decision.backup_wait.clone()) {
             for open in state.backups.requests.iter().filter_map(|request| record(cx, &request.record)) {
                 cx.stores.backups.waker.wake(ObjectRef::from_obj(&*open));
             }
         }
-        maintain(shard, cx, state, activity).await;
+        maintain(shard, cx, state, decision.activity).await;
     }
     let report = report(shard, cx, &state.backups.requests, next);
     announce(shard, cx, &report.condition).await;

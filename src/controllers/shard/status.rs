@@ -13,11 +13,10 @@ use multigres_planner::shard::{Answer, Decision, ShardState, Wait};
 
 use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
-use super::act::Done;
 use super::observe::Seen;
+use super::upkeep::Done;
 use super::{Context, backups, import, notices};
-use crate::build::Manifest;
-use crate::controllers::child::{Report, StatusParts, startup_secrets, volumes};
+use crate::controllers::child::{Report, StatusParts, startup_secrets};
 use crate::controllers::runtime::intervals::{POLL_INTERVAL, fast_poll};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
 use crate::topology::Roles;
@@ -136,22 +135,6 @@ fn awaits(
     let stuck = if matches!(rollout, Some(Wait::Move(..))) { None } else { stuck_pod(shard, cx) };
     let wait = rollout.or_else(|| state.growth.clone().map(Wait::Growth));
     stuck.or_else(|| wait.map(|wait| (wait.reason(), wait.to_string())))
-}
-
-/// True if the shard ever had data, whatever is observed later. False only if no instance has ever run and no volume
-/// can have data of an earlier shard.
-pub fn initialized(shard: &MultiShard, cx: &Context, state: &ShardState, manifests: &[Manifest]) -> Truth {
-    let recorded = shard.status.as_ref().map(|status| status.initialized).unwrap_or_default();
-    let had_data = cx.memory.with(shard, |known| {
-        known.had_data |= [recorded, state.roles.initialized].contains(&Truth::True);
-        known.had_data
-    });
-    if had_data {
-        return Truth::True;
-    }
-    let has_not_run = state.roles.initialized == Truth::False && volumes::are_new(shard, cx, manifests)
-        || volumes::were_never_used(shard, cx);
-    if has_not_run && !state.pods.iter().any(|pod| pod.ready) { Truth::False } else { Truth::Unknown }
 }
 
 /// The status of a shard.

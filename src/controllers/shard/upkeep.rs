@@ -1,0 +1,92 @@
+//! The work of each pass that disrupts no instance, in its order.
+
+use multigres_crds::v1alpha1::{ImportStatus, MultiShard, Truth};
+use multigres_planner::shard::{Decision, ShardState};
+
+use super::backups::{self, BackupReport};
+use super::logins::{self, LoginReport};
+use super::observe::Seen;
+use super::restore::{RestoreReport, while_paused};
+use super::{Context, act, extensions, gateway_connections, import, joined, objects, reserve, routes};
+use crate::build::Manifest;
+use crate::controllers::child::{Pass, volumes};
+use crate::controllers::lost_topology::register_poolers;
+use crate::status::Trouble;
+
+/// The results of a pass, for the status.
+pub struct Done {
+    pub restore: RestoreReport,
+    pub import: Option<ImportStatus>,
+    pub logins: LoginReport,
+    /// The problem with an extension.
+    pub extensions: Option<Trouble>,
+    /// True if the shard ever had data.
+    pub initialized: Truth,
+    /// The backups, once it has data.
+    pub backups: Option<BackupReport>,
+}
+
+/// The upkeep that a planned action needs first: the objects with those of restores, drills and imports, and the routes.
+pub async fn of_objects(
+    shard: &MultiShard,
+    cx: &Context,
+    pass: &mut Pass<'_>,
+    seen: &Seen,
+    decision: &Decision,
+) -> (RestoreReport, Option<ImportStatus>) {
+    let (restore, import) = if shard.spec.paused {
+        (while_paused(shard), import::while_paused(shard, cx, &seen.state, &mut pass.result.troubles).await)
+    } else {
+        objects::apply(shard, cx, pass, seen, decision).await
+    };
+    pass.result.troubles.extend(routes::follow(shard, cx, seen, import.as_ref()).await);
+    if !shard.spec.paused {
+        import::guard_slot(shard, cx, import.as_ref()).await;
+    }
+    // The next pod of an instance needs the mark that this leaves.
+    joined::inspect(shard, cx, &seen.state).await;
+    (restore, import)
+}
+
+/// The upkeep of connections, registrations, extensions, logins and backups.
+pub async fn of_database(
+    shard: &MultiShard,
+    cx: &Context,
+    pass: &mut Pass<'_>,
+    state: &ShardState,
+    decision: &Decision,
+    (restore, import): (RestoreReport, Option<ImportStatus>),
+) -> Done {
+    gateway_connections::announce(shard, cx, &state.roles).await;
+    reserve::keep_free(shard, cx, state).await;
+    act::deregister(shard, cx, state, &decision.departures).await;
+    pass.result.troubles.extend(register_poolers(shard, cx, &decision.unregistered).await.err());
+    let (extensions, logins) = if import::is_unfinished(import.as_ref()) {
+        Default::default()
+    } else {
+        (extensions::apply(shard, cx, state).await, logins::apply(shard, cx, &state.roles).await)
+    };
+    let initialized =
+        if restore.trouble.is_some() { Truth::False } else { initialized(shard, cx, state, pass.built) };
+    let backups = match initialized {
+        Truth::True => Some(backups::keep_up(shard, cx, state, decision).await),
+        Truth::False | Truth::Unknown => None,
+    };
+    Done { restore, import, logins, extensions, initialized, backups }
+}
+
+/// True if the shard ever had data, whatever is observed later. False only if no instance has ever run and no volume
+/// can have data of an earlier shard.
+fn initialized(shard: &MultiShard, cx: &Context, state: &ShardState, manifests: &[Manifest]) -> Truth {
+    let recorded = shard.status.as_ref().map(|status| status.initialized).unwrap_or_default();
+    let had_data = cx.memory.with(shard, |known| {
+        known.had_data |= [recorded, state.roles.initialized].contains(&Truth::True);
+        known.had_data
+    });
+    if had_data {
+        return Truth::True;
+    }
+    let has_not_run = state.roles.initialized == Truth::False && volumes::are_new(shard, cx, manifests)
+        || volumes::were_never_used(shard, cx);
+    if has_not_run && !state.pods.iter().any(|pod| pod.ready) { Truth::False } else { Truth::Unknown }
+}
