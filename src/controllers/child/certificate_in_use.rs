@@ -3,14 +3,11 @@
 
 use std::time::{Duration, SystemTime};
 
-use multigres_crds::v1alpha1::StringMap;
+use crate::observe::{ObjectKey, Observed};
 
-use super::Context;
-
-/// Creation time of the oldest instance with these labels.
-pub fn oldest_instance(cx: &Context, namespace: &str, labels: &StringMap) -> Option<SystemTime> {
-    let pods = cx.objects.labeled(namespace, "Pod", labels).into_iter();
-    pods.filter_map(|(_, pod)| pod.instance?.created).min().map(SystemTime::from)
+/// Creation time of the oldest instance among these pods.
+pub fn oldest_instance(pods: &[(ObjectKey, Observed)]) -> Option<SystemTime> {
+    pods.iter().filter_map(|(_, pod)| pod.instance.as_ref()?.created).min().map(SystemTime::from)
 }
 
 /// The earliest time at which a certificate in use may expire. `stored` is the expiry of the one in the Secret.

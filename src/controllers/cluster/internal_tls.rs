@@ -36,7 +36,7 @@ pub async fn ensure(cluster: &MultigresCluster, held: &[TopoServer], cx: &Contex
     // A valid certificate lacks the names of an etcd that a cell has just got.
     let stays = || peers.renew_apart(&known, false, time).is_ok_and(|next| next == known);
     let of_cluster = [(labels::CLUSTER.to_owned(), cluster.name_any())].into();
-    let oldest = certificate_in_use::oldest_instance(cx, namespace, &of_cluster);
+    let oldest = certificate_in_use::oldest_instance(&cx.objects.labeled(namespace, "Pod", &of_cluster));
     let note = |secrets: &PeerSecrets| {
         if let Some(stored) = peers.expiry(&secrets.shared) {
             let expiry = certificate_in_use::expiry(stored, oldest, cx.environment.internal_lifetime);

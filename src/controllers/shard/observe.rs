@@ -5,7 +5,6 @@ mod instances;
 use std::time::Duration;
 
 use multigres_crds::kind::StoredObject;
-use multigres_crds::labels::Labels;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_crds::{defaults, labels};
@@ -13,19 +12,20 @@ use multigres_planner::Moment;
 use multigres_planner::shard::{Handovers, NewRoot, ShardState};
 
 use self::instances::Instances;
-pub use self::instances::pods;
 use super::memory::Task;
 use super::superuser::{self, Review};
 use super::{Context, backups, import};
 use crate::build::Manifest;
 use crate::controllers::child::{certificate_in_use, topology, volumes, window};
-use crate::observe::ObjectKey;
+use crate::observe::{ObjectKey, Observed};
 use crate::topology::Roles;
 
 /// Everything that was observed about a shard.
 pub struct Seen {
     /// The input of the planner.
     pub state: ShardState,
+    /// The pods with the labels of the shard, as they were read for `state`.
+    pub pods: Vec<(ObjectKey, Observed)>,
     /// The moment before the poolers were asked for their roles.
     pub asked: Moment,
     /// The state of the superuser's password.
@@ -42,10 +42,6 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     let asked = cx.clock.moment();
     let roles = roles(shard, cx).await;
     let mut handovers = handovers(shard, task == Some(Task::Handover));
-    let importer = import::importer(shard, cx).filter(|_| !must_renew(shard, cx));
-    if importer.is_some() || window::closed_until(shard, cx).is_some() {
-        handovers.failback_after = Duration::MAX;
-    }
     let is_changing = handovers.request.is_some()
         || shard.status.as_ref().is_some_and(|status| {
             status.rollout.is_some() || status.observed_generation != shard.metadata.generation
@@ -53,7 +49,11 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     if !handovers.is_under_way {
         backups::check_archive(shard, cx, &roles, is_changing).await;
     }
-    let Instances { pools, pods, is_stale, rewritten } = Instances::of(shard, cx, manifests);
+    let Instances { pools, pods, labeled, is_stale, rewritten } = Instances::of(shard, cx, manifests);
+    let importer = import::importer(shard, cx).filter(|_| !must_renew(shard, cx, &labeled));
+    if importer.is_some() || window::closed_until(shard, cx).is_some() {
+        handovers.failback_after = Duration::MAX;
+    }
     let state = ShardState {
         now: cx.clock.moment(),
         time: cx.clock.now().0,
@@ -75,22 +75,21 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         growth: volumes::growing(shard, cx),
         handovers,
         importer,
-        rolls_pairs: shard.spec.pods.has(Feature::PairRollouts) || must_renew(shard, cx),
+        rolls_pairs: shard.spec.pods.has(Feature::PairRollouts) || must_renew(shard, cx, &labeled),
         has_readers: shard.spec.pods.has(Feature::Readers),
         rewinding: if let Some(Task::Repair(pod)) = task { Some(pod) } else { None },
         foreign: backups::stranger(shard, cx).map(|trouble| (trouble.reason, trouble.message)),
         backups: backups::observe(shard, cx, &roles),
         roles,
     };
-    Seen { state, asked, password, rewritten }
+    Seen { state, pods: labeled, asked, password, rewritten }
 }
 
 /// True if an instance would otherwise keep its certificate until it expires.
-fn must_renew(shard: &MultiShard, cx: &Context) -> bool {
-    let labels = || Labels::of_shard(&shard.spec.names()).selector();
+fn must_renew(shard: &MultiShard, cx: &Context, pods: &[(ObjectKey, Observed)]) -> bool {
     let (now, lifetime) = (cx.clock.now().0.into(), cx.environment.internal_lifetime);
     shard.spec.pods.internal_tls_secret_ref.is_some()
-        && certificate_in_use::oldest_instance(cx, shard.namespace_str(), &labels())
+        && certificate_in_use::oldest_instance(pods)
             .is_some_and(|created| certificate_in_use::is_urgent(created, now, lifetime))
 }
 

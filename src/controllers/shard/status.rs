@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
-use multigres_planner::shard::{Answer, Decision, ShardState, Wait};
+use multigres_planner::shard::{Answer, Decision, Wait};
 
 use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
@@ -43,7 +43,7 @@ pub struct Findings {
 pub async fn report(
     shard: &MultiShard,
     cx: &Context,
-    Seen { mut state, rewritten: containers, .. }: Seen,
+    Seen { mut state, pods, rewritten: containers, .. }: Seen,
     decision: Decision,
     Done { restore, import, logins, extensions, initialized, backups }: Done,
 ) -> (Findings, Report) {
@@ -64,7 +64,7 @@ pub async fn report(
     // the shard reports its orchestrators.
     let is_moving = matches!(decision.rollout_wait, Some(Wait::Move(..)));
     let is_restoring = restore.trouble.as_ref().is_some_and(|trouble| !trouble.lasting);
-    let copies = copies::observe(shard, cx, is_restoring).await;
+    let copies = copies::observe(shard, cx, &pods, is_restoring).await;
     let polls = roles.has_poolers()
         || !(decision.unregistered.is_empty() || cx.topology.is_absent())
         || is_moving
@@ -72,7 +72,7 @@ pub async fn report(
         || copies.is_some();
     let troubles = [
         locked_out(&shard.spec, roles, &expected),
-        failed_check(shard, cx, roles),
+        failed_check(shard, &pods, roles),
         decision.beyond_repair.as_deref().map(|pod| beyond_repair(shard, pod)),
         backups::foreign_prefix(shard, cx),
         restore.trouble,
@@ -98,10 +98,13 @@ pub async fn report(
     let repository = backups.as_ref().and_then(|backups| backups.repository.clone());
     let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
     let notices = notices::conditions(shard, cx, &state).await;
+    let bucket_credentials = startup_secrets::bucket_credentials(shard, cx).await;
+    let stuck = stuck_pod(&pods, cx.clock.now().0).filter(|_| !is_moving);
+    let wait = decision.rollout_wait.or_else(|| state.growth.clone().map(Wait::Growth));
     let report = Report {
         troubles: troubles.into_iter().chain(import.as_ref().and_then(import::trouble)).collect(),
         requirements: vec![serving, following],
-        awaits: awaits(shard, cx, &state, decision.rollout_wait),
+        awaits: stuck.or_else(|| wait.map(|wait| (wait.reason(), wait.to_string()))),
         conditions: [rewritten(&containers).filter(|_| !state.is_paused), restore.condition, backed_up]
             .into_iter()
             .flatten()
@@ -119,22 +122,10 @@ pub async fn report(
         import,
         logins: logins.roles,
         password_version: cx.memory.with(shard, |known| known.password.version.clone()),
-        bucket_credentials: startup_secrets::bucket_credentials(shard, cx).await,
+        bucket_credentials,
         switchover: decision.switchover,
     };
     (findings, report)
-}
-
-/// Reason and message of the pending work on pods or volumes.
-fn awaits(
-    shard: &MultiShard,
-    cx: &Context,
-    state: &ShardState,
-    rollout: Option<Wait>,
-) -> Option<(Reason, String)> {
-    let stuck = if matches!(rollout, Some(Wait::Move(..))) { None } else { stuck_pod(shard, cx) };
-    let wait = rollout.or_else(|| state.growth.clone().map(Wait::Growth));
-    stuck.or_else(|| wait.map(|wait| (wait.reason(), wait.to_string())))
 }
 
 /// The status of a shard.

@@ -15,6 +15,8 @@ use crate::observe::{Instance, ObjectKey, Observed};
 pub struct Instances {
     pub pools: Vec<Pool>,
     pub pods: Vec<Pod>,
+    /// All pods with the labels of the shard.
+    pub labeled: Vec<(ObjectKey, Observed)>,
     /// True if the status of a StatefulSet does not describe its current template.
     pub is_stale: bool,
     /// Containers that have had another image since they were created, because the platform rewrites it.
@@ -51,8 +53,9 @@ impl Instances {
         // A root changes if a cluster is corrected before it has data.
         let root = &shard.spec.global_topology.root_path;
         let is_former_root = |other: &String| other != root && *other != names::readers_root(root);
-        for (name, observed) in pods(shard, cx) {
-            let Some((mut pod, instance)) = instance(&names, &name.name, &observed) else { continue };
+        let labeled = cx.objects.labeled(shard.namespace_str(), "Pod", &Labels::of_shard(&names).selector());
+        for (name, observed) in &labeled {
+            let Some((mut pod, instance)) = instance(&names, &name.name, observed) else { continue };
             // If the StatefulSet of a pool is gone, its pods may still exist.
             instances.add_leftover(&names, &pod.pool, None);
             let key = key(&pod.pool);
@@ -92,7 +95,7 @@ impl Instances {
                 ..pod
             });
         }
-        instances
+        Self { labeled, ..instances }
     }
 
     /// Adds a pool that the spec does not contain, unless it is already known.
@@ -102,12 +105,6 @@ impl Instances {
             self.pools.push(Pool { name, set, current, leftover: true, ..Pool::default() });
         }
     }
-}
-
-/// The pods with the labels of a shard.
-pub fn pods(shard: &MultiShard, cx: &Context) -> Vec<(ObjectKey, Observed)> {
-    let labels = Labels::of_shard(&shard.spec.names()).selector();
-    cx.objects.labeled(shard.namespace_str(), "Pod", &labels)
 }
 
 /// Reads a pod. Returns None if it is not an instance of the shard. The labels are not enough to decide this, because

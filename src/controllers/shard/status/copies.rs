@@ -11,9 +11,8 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{CopyProgress, MultiShard};
 use tokio::time::timeout;
 
-use crate::controllers::shard::observe::pods;
 use crate::controllers::shard::{Context, job_message};
-use crate::observe::COPY_DATA;
+use crate::observe::{COPY_DATA, ObjectKey, Observed};
 use crate::status::progress;
 
 /// Shortest time between two readings.
@@ -25,11 +24,10 @@ const BOUND: Duration = Duration::from_secs(2);
 pub async fn observe(
     shard: &MultiShard,
     cx: &Context,
+    pods: &[(ObjectKey, Observed)],
     is_restoring: bool,
 ) -> Option<BTreeMap<String, CopyProgress>> {
-    let instances = pods(shard, cx)
-        .into_iter()
-        .filter(|(_, pod)| pod.instance.as_ref().is_some_and(|pod| pod.is_copying));
+    let instances = pods.iter().filter(|(_, pod)| pod.instance.as_ref().is_some_and(|pod| pod.is_copying));
     let mut containers: Vec<_> = instances.map(|(key, _)| (key.name.to_string(), COPY_DATA)).collect();
     let (now, last) = (cx.clock.moment(), cx.memory.with(shard, |known| known.copies.take()));
     if containers.is_empty() && !is_restoring {

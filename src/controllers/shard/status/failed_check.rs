@@ -4,19 +4,17 @@
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
 
-use crate::controllers::shard::Context;
 use crate::controllers::shard::backups::is_moving;
-use crate::controllers::shard::observe::pods;
-use crate::observe::FailedCheck;
+use crate::observe::{FailedCheck, ObjectKey, Observed};
 use crate::status::Trouble;
 use crate::topology::Roles;
 
 /// The failed check of the first pod of a shard that has one.
-pub fn failed_check(shard: &MultiShard, cx: &Context, roles: &Roles) -> Option<Trouble> {
-    let found = pods(shard, cx)
-        .into_iter()
+pub fn failed_check(shard: &MultiShard, pods: &[(ObjectKey, Observed)], roles: &Roles) -> Option<Trouble> {
+    let found = pods
+        .iter()
         .filter(|(_, observed)| !observed.deleting)
-        .filter_map(|(key, observed)| Some((key.name, observed.instance.as_ref()?.failed_check.clone()?)))
+        .filter_map(|(key, observed)| Some((&key.name, observed.instance.as_ref()?.failed_check.clone()?)))
         // An instance that starts late finds the first backup of its own shard. Its next attempt succeeds.
         .filter(|(_, check)| {
             !(roles.has_poolers() && !is_moving(shard) && matches!(check, FailedCheck::Bucket { .. }))

@@ -2,18 +2,13 @@
 //! knows that the node will not return. The message says what to do.
 
 use k8s_openapi::jiff::Timestamp;
-use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
 
-use crate::controllers::shard::Context;
-use crate::controllers::shard::observe::pods;
-use crate::observe::{ObjectKey, PodPlacement};
+use crate::observe::{ObjectKey, Observed, PodPlacement};
 
 /// Reason and message for the first pod of a shard that does not terminate.
-pub fn stuck_pod(shard: &MultiShard, cx: &Context) -> Option<(Reason, String)> {
-    let message = pods(shard, cx)
-        .into_iter()
-        .find_map(|(key, observed)| advice(&key, &observed.instance?.placement, cx.clock.now().0))?;
+pub fn stuck_pod(pods: &[(ObjectKey, Observed)], now: Timestamp) -> Option<(Reason, String)> {
+    let message = pods.iter().find_map(|(key, pod)| advice(key, &pod.instance.as_ref()?.placement, now))?;
     Some((Reason::PodsNotReady, message))
 }
 
