@@ -33,7 +33,6 @@ use multigres_crds::v1alpha1::{MultiShard, MultiShardStatus};
 use multigres_planner::shard::{Activity, decide};
 
 pub use self::memory::Memory;
-use self::status::Findings;
 use super::child::{
     self, Child, ContextWith, Pass, Report, StatusParts, TopologyRecord, own_fields, topology,
 };
@@ -44,9 +43,9 @@ use crate::topology::{Access, Error, RecordWrite};
 pub type Context = ContextWith<Memory>;
 
 impl Child for MultiShard {
-    own_fields!(MultiShardStatus, Findings, Memory);
+    own_fields!(MultiShardStatus, Option<MultiShardStatus>, Memory);
 
-    async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Findings, Report) {
+    async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Self::Findings, Report) {
         let mut seen = observe::observe(self, cx, pass.built).await;
         let mut decision = cx.memory.with(self, |known| decide(&mut seen.state, &mut known.planner));
         // These come first, because clients wait, and because the action may end the primary.
@@ -64,7 +63,7 @@ impl Child for MultiShard {
         status::report(self, cx, seen, decision, done).await
     }
 
-    fn status_from(&self, survey: &Survey, findings: Findings, parts: StatusParts) -> Self::Status {
+    fn status_from(&self, survey: &Survey, findings: Self::Findings, parts: StatusParts) -> Self::Status {
         status::status(self, survey, findings, parts)
     }
 

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
-use multigres_planner::shard::{Answer, Decision, Wait};
+use multigres_planner::shard::{Decision, Wait};
 
 use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
@@ -21,32 +21,14 @@ use crate::controllers::runtime::intervals::{POLL_INTERVAL, fast_poll};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
 use crate::topology::Roles;
 
-/// Facts for the status of a shard. Where one is None, the status keeps its value.
-#[derive(Default)]
-pub struct Findings {
-    roles: Roles,
-    /// True if the shard ever had data.
-    initialized: Truth,
-    backup: Option<BackupStatus>,
-    repository: Option<RestoreRepository>,
-    copies: BTreeMap<String, CopyProgress>,
-    import: Option<ImportStatus>,
-    /// Roles for applications and for the PostgreSQL exporter that can log in.
-    logins: Option<Vec<String>>,
-    /// Version of the password Secret that pods are to be started with.
-    password_version: Option<String>,
-    bucket_credentials: Option<ReadSecret>,
-    switchover: Option<Answer>,
-}
-
-/// Summarizes a pass.
+/// Summarizes a pass. The status keeps the values that the pass has not observed.
 pub async fn report(
     shard: &MultiShard,
     cx: &Context,
     Seen { mut state, pods, rewritten: containers, .. }: Seen,
     decision: Decision,
     Done { restore, import, logins, extensions, initialized, backups }: Done,
-) -> (Findings, Report) {
+) -> (Option<MultiShardStatus>, Report) {
     // A pooler without a record was not asked, and may be the primary.
     if !decision.unregistered.is_empty() && state.roles.primary.is_none() {
         state.roles.serving_writes = Truth::Unknown;
@@ -113,26 +95,34 @@ pub async fn report(
             .collect(),
         next_poll: polls.then(|| if is_busy { fast_poll(decision.without_primary) } else { POLL_INTERVAL }),
     };
-    let findings = Findings {
-        roles: decision.proven_roles.unwrap_or(state.roles),
+    let before = shard.status.clone().unwrap_or_default();
+    let answered = shard.spec.switchover.as_ref().zip(decision.switchover).map(|(request, answer)| {
+        SwitchoverStatus { at: request.at.clone(), ended: answer.has_ended, message: answer.message }
+    });
+    let version = cx.memory.with(shard, |known| known.password.version.clone());
+    let found = MultiShardStatus {
+        serving_writes: shown.serving_writes,
         initialized,
-        backup,
-        repository,
+        primary: shown.primary.clone(),
+        primary_cell: shown.primary_cell().map(str::to_owned),
+        backup: backup.or(before.backup),
+        repository: repository.or(before.repository),
         copies: copies.unwrap_or_default(),
         import,
-        logins: logins.roles,
-        password_version: cx.memory.with(shard, |known| known.password.version.clone()),
-        bucket_credentials,
-        switchover: decision.switchover,
+        roles: logins.roles.unwrap_or(before.roles),
+        password_version: version.or(before.password_version),
+        bucket_credentials: bucket_credentials.or(before.bucket_credentials),
+        switchover: answered.or(before.switchover),
+        ..before
     };
-    (findings, report)
+    (Some(found), report)
 }
 
-/// The status of a shard.
+/// Completes the status that a pass has `found`. A shard that is being deleted has no pass.
 pub fn status(
     shard: &MultiShard,
     survey: &Survey,
-    findings: Findings,
+    found: Option<MultiShardStatus>,
     parts: StatusParts,
 ) -> MultiShardStatus {
     let name = shard.spec.names();
@@ -141,33 +131,25 @@ pub fn status(
         let ready_instances = workload.ready.min(pool.replicas);
         (pool.name.clone(), PoolStatus { desired_instances: pool.replicas, ready_instances })
     };
-    let before = shard.status.clone().unwrap_or_default();
-    let switchover = shard.spec.switchover.as_ref().and_then(|request| match findings.switchover {
-        Some(Answer { has_ended, message }) => {
-            Some(SwitchoverStatus { at: request.at.clone(), ended: has_ended, message })
-        }
-        None => before.switchover,
+    let found = found.unwrap_or_else(|| MultiShardStatus {
+        serving_writes: Truth::default(),
+        initialized: Truth::default(),
+        primary: None,
+        primary_cell: None,
+        copies: BTreeMap::new(),
+        import: None,
+        ..shard.status.clone().unwrap_or_default()
     });
     MultiShardStatus {
-        switchover,
+        switchover: found.switchover.filter(|_| shard.spec.switchover.is_some()),
         observed_generation: parts.observed_generation,
         conditions: parts.conditions,
         desired_instances: survey.desired(),
         ready_instances: survey.ready(),
-        serving_writes: findings.roles.serving_writes,
-        initialized: findings.initialized,
-        primary: findings.roles.primary.clone(),
-        primary_cell: findings.roles.primary_cell().map(str::to_owned),
         pools: shard.spec.pools.iter().map(pool).collect(),
-        backup: findings.backup.or(before.backup),
-        repository: findings.repository.or(before.repository),
-        copies: findings.copies,
-        import: findings.import,
-        roles: findings.logins.unwrap_or(before.roles),
-        password_version: findings.password_version.or(before.password_version),
-        bucket_credentials: findings.bucket_credentials.or(before.bucket_credentials),
         internal_certificate: parts.internal_certificate,
         rollout: survey.rollout(parts.waiting_for),
+        ..found
     }
 }
 
