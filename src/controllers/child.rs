@@ -47,15 +47,6 @@ pub type Context = Arc<Layer<Arc<context::Context>, Memory>>;
 /// The context of a controller that has this memory.
 pub type ContextWith<M> = Arc<Layer<Context, M>>;
 
-/// The record of a child in the topology.
-#[derive(Clone, Copy, Debug)]
-pub struct TopologyRecord<'a> {
-    /// Location of the topology.
-    pub global: &'a TopologyReference,
-    /// The cluster that the child belongs to.
-    pub cluster: &'a str,
-}
-
 /// A child of a cluster.
 pub trait Child:
     Build
@@ -108,8 +99,8 @@ pub trait Child:
     /// Computes the status.
     fn status_from(&self, survey: &Survey, findings: Self::Findings, parts: StatusParts) -> Self::Status;
 
-    /// The record that the child has in the topology, if any.
-    fn topology_record(&self) -> Option<TopologyRecord<'_>> {
+    /// The topology in which the child has a record, if any.
+    fn topology_record(&self) -> Option<&TopologyReference> {
         None
     }
 

@@ -29,13 +29,11 @@ mod upkeep;
 
 use std::time::Duration;
 
-use multigres_crds::v1alpha1::{MultiShard, MultiShardStatus};
+use multigres_crds::v1alpha1::{MultiShard, MultiShardStatus, TopologyReference};
 use multigres_planner::shard::{Activity, decide};
 
 pub use self::memory::Memory;
-use super::child::{
-    self, Child, ContextWith, Pass, Report, StatusParts, TopologyRecord, own_fields, topology,
-};
+use super::child::{self, Child, ContextWith, Pass, Report, StatusParts, own_fields, topology};
 use crate::observe::Change;
 use crate::status::{Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite};
@@ -67,9 +65,8 @@ impl Child for MultiShard {
         status::status(self, survey, findings, parts)
     }
 
-    fn topology_record(&self) -> Option<TopologyRecord<'_>> {
-        let record = TopologyRecord { global: &self.spec.global_topology, cluster: &self.spec.cluster };
-        self.spec.database_record.is_some().then_some(record)
+    fn topology_record(&self) -> Option<&TopologyReference> {
+        self.spec.database_record.is_some().then_some(&self.spec.global_topology)
     }
 
     async fn remove_record(&self, cx: &child::Context, global: &Access) -> Result<(), Error> {

@@ -11,8 +11,7 @@ use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
 
 use super::child::{
-    Child, Context, ContextWith, Pass, Report, StatusParts, TopologyRecord, own_fields, roots,
-    startup_secrets, topology,
+    Child, Context, ContextWith, Pass, Report, StatusParts, own_fields, roots, startup_secrets, topology,
 };
 use super::lost_topology::{self, LostAt};
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
@@ -135,8 +134,8 @@ impl Child for MultiCell {
         (CellFindings { topology, certificate, topology_lost_at }, report)
     }
 
-    fn topology_record(&self) -> Option<TopologyRecord<'_>> {
-        Some(TopologyRecord { global: &self.spec.global_topology, cluster: &self.spec.cluster })
+    fn topology_record(&self) -> Option<&TopologyReference> {
+        Some(&self.spec.global_topology)
     }
 
     async fn remove_record(&self, cx: &Context, global: &Access) -> Result<(), Error> {

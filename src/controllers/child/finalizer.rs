@@ -35,7 +35,7 @@ pub async fn add_finalizer<K: Child>(child: &K, cx: &Context) -> Result<(), Trou
     let namespace = child.namespace_str();
     let external = child
         .topology_record()
-        .is_some_and(|record| !is_managed_etcd(&record.global.address, record.cluster, namespace));
+        .is_some_and(|root| !is_managed_etcd(&root.address, child.cluster(), namespace));
     if !external {
         return Ok(());
     }
@@ -122,8 +122,8 @@ fn removal_command(kind: &str, namespace: &str, name: &str) -> String {
 }
 
 async fn remove_record<K: Child>(child: &K, cx: &Context) -> Result<(), Trouble> {
-    let Some(record) = child.topology_record() else { return Ok(()) };
-    let global = topology::access(cx, child, record.global).await?;
+    let Some(root) = child.topology_record() else { return Ok(()) };
+    let global = topology::access(cx, child, root).await?;
     topology::written(child.remove_record(cx, &global).await)?;
     release_roots(child, cx).await
 }

@@ -17,18 +17,12 @@ use crate::metrics::QueuedObject;
 use crate::observe::ObjectKey;
 
 /// Triggers the reconciliation of objects of a kind. While this process does not lead, it does nothing.
+#[derive(Clone)]
 pub struct Waker<K: Resource<DynamicType = ()> + 'static> {
     sender: UnboundedSender<ObjectKey>,
     leading: CancellationToken,
     store: Store<K>,
     queue: PerObject<QueuedObject>,
-}
-
-impl<K: Resource<DynamicType = ()> + 'static> Clone for Waker<K> {
-    fn clone(&self) -> Self {
-        let Self { sender, leading, store, queue } = self;
-        Self { sender: sender.clone(), leading: leading.clone(), store: store.clone(), queue: queue.clone() }
-    }
 }
 
 impl<K: HasKind + Clone + 'static> Waker<K> {
@@ -65,17 +59,12 @@ impl<K: HasKind + Clone + 'static> Waker<K> {
 }
 
 /// The cached custom resources of one kind, and the waker of their controller.
+#[derive(Clone)]
 pub struct Resources<K: Resource<DynamicType = ()> + 'static> {
     /// The cached resources.
     pub store: Store<K>,
     /// Wakes the controller.
     pub waker: Waker<K>,
-}
-
-impl<K: Resource<DynamicType = ()> + 'static> Clone for Resources<K> {
-    fn clone(&self) -> Self {
-        Self { store: self.store.clone(), waker: self.waker.clone() }
-    }
 }
 
 impl<K: Resource<DynamicType = ()> + 'static> Deref for Resources<K> {

@@ -10,6 +10,7 @@ use multigres_planner::shard::{Pod, ShardState};
 use serde::Deserialize;
 
 use super::Context;
+use super::backups::pooler;
 use crate::build::pooler_role::MARK;
 use crate::controllers::child::topology;
 use crate::events::EventReason;
@@ -51,7 +52,7 @@ pub async fn inspect(shard: &MultiShard, cx: &Context, state: &ShardState) {
         return;
     }
     for pod in unread {
-        if let Some(facts) = read(shard, cx, &pod.name, &(&roles.members[&pod.name].id).into()).await {
+        if let Some(facts) = read(shard, cx, &pod.name, &pooler(roles, &pod.name)).await {
             cx.memory.with(shard, |known| known.joined.0.insert(pod.uid.clone(), (roles.term, facts)));
         }
     }
