@@ -43,7 +43,7 @@ mod tests {
     fn controllers_and_planners_read_no_other_clock() {
         crate::sources::each(|name, text| {
             let is_bound = name.starts_with("planner/") || name.starts_with("src/controllers");
-            if is_bound && !name.starts_with(TIMERS) {
+            if is_bound && (!name.starts_with(TIMERS) || name.ends_with("/context.rs")) {
                 let code = text.split("#[cfg(test)]\nmod tests").next().unwrap();
                 for clock in ["Instant", "SystemTime::now", "Timestamp::now"] {
                     assert!(!code.contains(clock), "{name} uses {clock}");

@@ -63,15 +63,15 @@ pub async fn finalize<K: Child>(child: &K, cx: &ContextWith<K::Memory>) -> Final
     if !has_finalizer(child) && !has(child, IMPORT_FINALIZER) {
         return Finalization::Done;
     }
-    let (uid, now) = (child.uid_str(), cx.clock.moment());
-    let is_first = !cx.memory.deletions.contains(uid);
-    let waited = now.since(*cx.memory.deletions.lock().entry(uid.to_owned()).or_insert(now));
+    let (uid, now, deletions) = (child.uid_str(), cx.clock.moment(), &cx.base.memory.deletions);
+    let is_first = !deletions.contains(uid);
+    let waited = now.since(*deletions.lock().entry(uid.to_owned()).or_insert(now));
     if has(child, IMPORT_FINALIZER) {
         // The status has the name of the slot, so it is not written meanwhile.
         if child.release_source(cx, waited).await
             && remove(child, cx, IMPORT_FINALIZER).await == Finalization::Done
         {
-            cx.memory.deletions.remove(uid);
+            deletions.remove(uid);
         }
         return Finalization::Again;
     }

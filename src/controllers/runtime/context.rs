@@ -67,7 +67,7 @@ pub struct Context {
 
 /// A context with the memory of one more layer of controllers. The layers below get `base`, and never see this memory.
 pub struct Layer<C, M> {
-    base: C,
+    pub base: C,
     pub memory: M,
 }
 
