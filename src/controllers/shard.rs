@@ -53,11 +53,15 @@ impl Child for MultiShard {
         let repair = decision.action.as_ref().filter(|action| !action.is_planned());
         let planned = decision.action.as_ref().filter(|action| action.is_planned());
         let has_repaired = act::attempt(self, cx, pass, &mut seen, repair).await;
-        let jobs = upkeep::of_objects(self, cx, pass, &seen, &decision).await;
+        let (restore, import) = objects::apply(self, cx, pass, &seen, &decision).await;
+        pass.result.troubles.extend(routes::follow(self, cx, &seen, import.as_ref()).await);
+        import::guard_slot(self, cx, import.as_ref()).await;
+        // The next pod of an instance needs the mark that this leaves.
+        joined::inspect(self, cx, &seen.state).await;
         if has_repaired || act::attempt(self, cx, pass, &mut seen, planned).await {
             decision.activity = Activity::Steps;
         }
-        let done = upkeep::of_database(self, cx, pass, &seen.state, &decision, jobs).await;
+        let done = upkeep::of_database(self, cx, pass, &seen.state, &decision, (restore, import)).await;
         status::report(self, cx, seen, decision, done).await
     }
 

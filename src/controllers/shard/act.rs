@@ -11,12 +11,11 @@ use multigres_planner::Reason;
 use multigres_planner::shard::{Action, Cause, Departure, Outcome, ShardState};
 use tokio::time::sleep;
 
-use super::backups;
 use super::memory::Task;
 use super::observe::Seen;
 use super::superuser::{self, Review};
 use super::task::Running;
-use super::{Context, failover, routes};
+use super::{Context, backups, failover, routes};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
@@ -31,7 +30,7 @@ const HURRIED_CHECKPOINT: Duration = Duration::from_secs(8);
 /// Grace period of a deadlocked pod, in seconds. Its pooler cannot shut down, and would use up the usual minute.
 const DEADLOCKED_GRACE: u32 = 3;
 
-/// Takes an action, if any, and tells the planner its outcome. Returns true if it was done. The status shows why a step of a
+/// Takes an action, and tells the planner its outcome. Returns true if it was done. The status shows why a step of a
 /// rollout failed. A repair is only tried again.
 pub async fn attempt(
     shard: &MultiShard,

@@ -24,6 +24,9 @@ pub async fn apply(
     decision: &Decision,
 ) -> (RestoreReport, Option<ImportStatus>) {
     let (owner, troubles, wanted) = (OwnerReference::to(shard), &mut pass.result.troubles, &mut pass.wanted);
+    if shard.spec.paused {
+        return (restore::while_paused(shard), import::while_paused(shard, cx, &seen.state, troubles).await);
+    }
     let import = import::plan(shard, cx, &seen.state, wanted).await;
     troubles.extend(certificates::ensure(shard, cx).await);
     let has_clients = !import::is_unfinished(import.as_ref()) && !certificates::lacks_authority(shard, cx);

@@ -1,13 +1,12 @@
-//! The work of each pass that disrupts no instance, in its order.
+//! The work on the database that follows the action of each pass, in its order. It disrupts no instance.
 
 use multigres_crds::v1alpha1::{ImportStatus, MultiShard, Truth};
 use multigres_planner::shard::{Decision, ShardState};
 
 use super::backups::{self, BackupReport};
 use super::logins::{self, LoginReport};
-use super::observe::Seen;
-use super::restore::{RestoreReport, while_paused};
-use super::{Context, act, extensions, gateway_connections, import, joined, objects, reserve, routes};
+use super::restore::RestoreReport;
+use super::{Context, act, extensions, gateway_connections, import, reserve};
 use crate::build::Manifest;
 use crate::controllers::child::{Pass, volumes};
 use crate::controllers::lost_topology::register_poolers;
@@ -24,28 +23,6 @@ pub struct Done {
     pub initialized: Truth,
     /// The backups, once it has data.
     pub backups: Option<BackupReport>,
-}
-
-/// The upkeep that a planned action needs first: the objects with those of restores, drills and imports, and the routes.
-pub async fn of_objects(
-    shard: &MultiShard,
-    cx: &Context,
-    pass: &mut Pass<'_>,
-    seen: &Seen,
-    decision: &Decision,
-) -> (RestoreReport, Option<ImportStatus>) {
-    let (restore, import) = if shard.spec.paused {
-        (while_paused(shard), import::while_paused(shard, cx, &seen.state, &mut pass.result.troubles).await)
-    } else {
-        objects::apply(shard, cx, pass, seen, decision).await
-    };
-    pass.result.troubles.extend(routes::follow(shard, cx, seen, import.as_ref()).await);
-    if !shard.spec.paused {
-        import::guard_slot(shard, cx, import.as_ref()).await;
-    }
-    // The next pod of an instance needs the mark that this leaves.
-    joined::inspect(shard, cx, &seen.state).await;
-    (restore, import)
 }
 
 /// The upkeep of connections, registrations, extensions, logins and backups.

@@ -21,7 +21,9 @@ use crate::events::EventReason;
 /// Gives a shard the finalizer while its source may have a slot. After an error, the next pass tries again.
 pub async fn guard_slot(shard: &MultiShard, cx: &Context, status: Option<&ImportStatus>) {
     let is_wanted = status.is_some_and(|status| may_have_slot(shard.spec.import_from.as_deref(), status));
-    if let Err(error) = finalizer::set(shard, cx, IMPORT_FINALIZER, is_wanted).await {
+    if !shard.spec.paused
+        && let Err(error) = finalizer::set(shard, cx, IMPORT_FINALIZER, is_wanted).await
+    {
         tracing::info!(error = api_error::message(&error), "the finalizer of the import is not updated yet");
     }
 }
