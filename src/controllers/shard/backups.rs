@@ -44,7 +44,7 @@ pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) -> Backups {
     repository::observe(shard, cx, roles);
     let now = cx.clock.moment();
     // A task that ends in between has then changed its request, or still counts as running.
-    let backups = cx.memory.backups.known(shard.uid_str(), |known| Backups {
+    let backups = cx.memory.backups.known(shard, |known| Backups {
         task: known.task(),
         from_standbys: shard.spec.is_backed_up_by_standbys(),
         restorable: known.repository.restorable(now).filter(|_| !is_moving(shard)),
@@ -62,7 +62,7 @@ pub fn is_moving(shard: &MultiShard) -> bool {
     shard.spec.former_repository(shard.status.as_ref()).is_some()
 }
 
-/// Follows the schedules, maintains the repository, and reports the status.  
+/// Follows the schedules, maintains the repository, and reports the status.
 pub async fn keep_up(
     shard: &MultiShard,
     cx: &Context,
@@ -115,22 +115,23 @@ pub async fn start(shard: &MultiShard, cx: &Context, roles: &Roles, step: &Backu
 
 /// Closes a gap, or removes the backups beyond the retention, while no other work on the backups is due.
 async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity: Activity) {
-    let (uid, roles) = (shard.uid_str(), &state.roles);
-    if cx.memory.backups.known(uid, |known| known.task().is_some())
+    let roles = &state.roles;
+    if cx.memory.backups.known(shard, |known| known.task().is_some())
         || mark::check(shard, cx, roles, false).await
     {
         return;
     }
     let is_free = state.foreign.is_none() && roles.is_led() && state.backups.requests.is_empty();
-    let (found, may_expire) = cx.memory.backups.known(uid, |known| {
+    let (found, may_expire) = cx.memory.backups.known(shard, |known| {
         (known.repository.current(), known.repository.may_expire(activity, is_copying(shard), state.now))
     });
     let Some((primary, found)) = roles.primary.as_ref().zip(found).filter(|_| is_free) else { return };
-    let wanted = cx.memory.backups.known(uid, |known| known.repository.wanted(&found, &known.archive, state));
+    let wanted =
+        cx.memory.backups.known(shard, |known| known.repository.wanted(&found, &known.archive, state));
     if let Some(type_) = wanted
         && schedules::request_for_gap(shard, cx, type_, found.survey.fault == Some(Fault::Missing)).await
     {
-        cx.memory.backups.known(uid, |known| known.repository.requested = Some(state.now));
+        cx.memory.backups.known(shard, |known| known.repository.requested = Some(state.now));
     }
     if may_expire
         && !is_moving(shard)
@@ -140,7 +141,7 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
         && let Some(context) = task_context(shard, cx).await
         && let Some(task) = cx.memory.backups.begin(shard, &[primary], false)
     {
-        cx.memory.backups.known(uid, |known| known.repository.note_expiry(&expiry));
+        cx.memory.backups.known(shard, |known| known.repository.note_expiry(&expiry));
         task.run(cx.fence.clone(), context.expire(pooler(roles, primary), expiry));
     }
 }
@@ -207,8 +208,7 @@ fn requests(shard: &MultiShard, cx: &Context) -> Vec<BackupRequest> {
 
 /// Reads the unfinished MultigresBackups of the shard, and the time of its last failure, once per process.
 fn load_records(shard: &MultiShard, cx: &Context) {
-    let uid = shard.uid_str();
-    if cx.memory.backups.known(uid, |known| std::mem::replace(&mut known.is_begun, true)) {
+    if cx.memory.backups.known(shard, |known| std::mem::replace(&mut known.is_begun, true)) {
         return;
     }
     let (key, now) = (key(shard), cx.clock.now().0);
@@ -219,7 +219,7 @@ fn load_records(shard: &MultiShard, cx: &Context) {
             parts.filter(|part| part.backup_id.is_none()).filter_map(|part| part.completion_time.as_ref());
         // A later time is from a clock that was ahead.
         let failed = failures.map(|time| time.0).filter(|failed| *failed <= now).max();
-        cx.memory.backups.known(uid, |known| known.failed = known.failed.max(failed));
+        cx.memory.backups.known(shard, |known| known.failed = known.failed.max(failed));
     }
 }
 

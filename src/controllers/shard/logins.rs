@@ -92,12 +92,8 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     let remember = |checked| cx.memory.with(shard, |known| known.logins = checked);
     let checked = cx.memory.with(shard, |known| known.logins);
     let checked = checked.filter(|checked| cx.clock.moment().since(checked.asked) < CHECK_INTERVAL);
-    let state = secrets::secrets_digest(
-        shard,
-        cx,
-        cx.memory.authority(shard).as_deref(),
-        &secrets_of(shard, &record.roles),
-    );
+    let authority = cx.memory.authority(shard);
+    let state = secrets::secrets_digest(shard, cx, authority.as_deref(), &secrets_of(shard, &record.roles));
     if state.is_some() && checked.is_some_and(|checked| checked.secrets == state) {
         return LoginReport::default();
     }
@@ -115,8 +111,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     let with_hash = wanted.iter().find(|role| role.password.as_deref().is_some_and(is_hash));
     cx.memory.with(shard, |known| known.role_with_hash = with_hash.map(|role| role.name.to_owned()));
     let protection = protection(&shard.spec);
-    let digest =
-        digest(shard, record, &wanted, &connections, &protection, cx.memory.authority(shard).as_deref());
+    let digest = digest(shard, record, &wanted, &connections, &protection, authority.as_deref());
     if let Some(checked) = checked.filter(|checked| checked.digest == digest) {
         remember(Some(CheckedLogins { secrets: state.filter(|_| troubles.is_empty()), ..checked }));
         return LoginReport { roles: None, troubles };

@@ -1,6 +1,5 @@
 //! Watches if the primary of a shard archives its WAL.
 
-use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::upkeep::archive::Archive;
 use multigres_planner::{Moment, Reason};
@@ -11,15 +10,14 @@ use crate::topology::{Archiver, Roles};
 
 /// Asks the primary about its archiver, if that is due.
 pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, is_awaited: bool) {
-    let uid = shard.uid_str();
     if let Some(primary) = roles.primary.as_ref().filter(|_| roles.is_led())
-        && cx.memory.backups.known(uid, |known| known.archive.begin_check(is_awaited, cx.clock.moment()))
+        && cx.memory.backups.known(shard, |known| known.archive.begin_check(is_awaited, cx.clock.moment()))
         && let Some(global) = access(shard, cx).await
     {
         match cx.topology.archiver(&global, &pooler(roles, primary)).await {
             Ok(Archiver { backlog, failed }) => {
                 let now = cx.clock.moment();
-                cx.memory.backups.known(uid, |known| known.archive.record_check(backlog, failed, now));
+                cx.memory.backups.known(shard, |known| known.archive.record_check(backlog, failed, now));
             }
             Err(error) => tracing::debug!(%error, "the archive is not known"),
         }
@@ -35,6 +33,6 @@ pub fn failure(archive: &Archive, shard: &MultiShard, now: Moment) -> Option<Str
     };
     Some(format!(
         "PostgreSQL cannot archive WAL segment {segment}, so WAL fills the data volume. See the log of the primary's \
-             PostgreSQL."
+         PostgreSQL."
     ))
 }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use kube::Resource;
-use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::{Moment, Reason};
 
@@ -65,7 +64,7 @@ impl Mark {
 /// The problem if the prefix of a shard has a foreign mark. Until that is checked, the status counts.
 pub fn foreign_prefix(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
     shard.spec.backup.s3.as_ref()?;
-    let message = match cx.memory.backups.known(shard.uid_str(), |known| known.mark.state.clone()) {
+    let message = match cx.memory.backups.known(shard, |known| known.mark.state.clone()) {
         State::Own => return None,
         State::Foreign(message) => message,
         State::Unknown => recorded(shard).filter(|said| said.reason == Reason::ForeignBackups)?.message,
@@ -80,24 +79,22 @@ pub fn stranger(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
 
 /// True if the last check has confirmed that the backups belong to the shard. A volume always does.
 pub fn is_confirmed(shard: &MultiShard, cx: &Context) -> bool {
-    shard.spec.backup.s3.is_none()
-        || cx.memory.backups.known(shard.uid_str(), |known| known.mark.state == State::Own)
+    shard.spec.backup.s3.is_none() || cx.memory.backups.known(shard, |known| known.mark.state == State::Own)
 }
 
 /// Lets the primary check the mark, if that is due, or if the caller `writes` and the last check is not fresh. Returns
 /// true in that case. The end of the check triggers the next reconciliation.
 pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, writes: bool) -> bool {
-    let uid = shard.uid_str();
     let (Some(primary), Some(_)) = (&roles.primary, &shard.spec.backup.s3) else { return false };
     if roots::foreign(shard, cx).is_some()
-        || !cx.memory.backups.known(uid, |known| known.mark.is_due(writes, cx.clock.moment()))
+        || !cx.memory.backups.known(shard, |known| known.mark.is_due(writes, cx.clock.moment()))
     {
         return false;
     }
     if let Some(context) = task_context(shard, cx).await
         && let Some(task) = cx.memory.backups.begin(shard, &[primary], false)
     {
-        cx.memory.backups.known(uid, |known| known.mark.begin_check(cx.clock.moment()));
+        cx.memory.backups.known(shard, |known| known.mark.begin_check(cx.clock.moment()));
         task.run(cx.fence.clone(), mark(context));
     }
     true
@@ -109,14 +106,14 @@ async fn mark(TaskContext { cx, global, shard, .. }: TaskContext) {
         Ok(Some(why)) => State::Foreign(format!("Backups, their expiry and new instances wait: {why}.")),
         Err(error) => {
             tracing::warn!(shard = shard.metadata.name, %error, "no backup expires until its owner is known");
-            if cx.memory.backups.known(shard.uid_str(), |known| known.mark.count_failure()) {
+            if cx.memory.backups.known(&shard, |known| known.mark.count_failure()) {
                 let note = format!("No backup expires until the owner of the prefix is known: {error}");
                 cx.events.warning(&shard.object_ref(&()), EventReason::BackupsNotExpired, note).await;
             }
             return;
         }
     };
-    cx.memory.backups.known(shard.uid_str(), |known| known.mark = Mark { state, failures: 0, ..known.mark });
+    cx.memory.backups.known(&shard, |known| known.mark = Mark { state, failures: 0, ..known.mark });
 }
 
 #[cfg(test)]

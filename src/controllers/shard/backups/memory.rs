@@ -143,8 +143,8 @@ impl Backups {
     }
 
     /// Reads or changes the state of a shard.
-    pub fn known<T>(&self, shard: &str, read: impl FnOnce(&mut KnownBackups) -> T) -> T {
-        self.shards.update(shard, read)
+    pub fn known<T>(&self, shard: &MultiShard, read: impl FnOnce(&mut KnownBackups) -> T) -> T {
+        self.shards.update(shard.uid_str(), read)
     }
 
     /// Stores the reason why no backup of a shard starts. Returns true if it is a new one.

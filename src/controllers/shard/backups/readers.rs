@@ -25,7 +25,7 @@ pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
     let readers = shards.iter().filter(|other| is_restored_from(other, shard) && restores(other));
     let readers: Vec<&str> = readers.map(|reader| reader.namespace_str()).collect();
     let namespace = shard.namespace_str();
-    cx.memory.backups.known(shard.uid_str(), |known| awaits(namespace, &readers, &mut known.far_readers, now))
+    cx.memory.backups.known(shard, |known| awaits(namespace, &readers, &mut known.far_readers, now))
         || job(shard, shard.spec.names().drill()).is_some_and(|job| job.ended.is_none() && may_read(job, now))
 }
 

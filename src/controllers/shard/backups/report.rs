@@ -59,7 +59,7 @@ pub fn report(
     status.last_drill = drill::last(shard, cx);
     let (uid, now, moment) = (shard.uid_str(), cx.clock.now().0, cx.clock.moment());
     let primary = shard.status.as_ref().and_then(|status| status.primary.as_deref());
-    let (found, is_current, is_in_doubt, archive_failure) = cx.memory.backups.known(uid, |known| {
+    let (found, is_current, is_in_doubt, archive_failure) = cx.memory.backups.known(shard, |known| {
         add_failure(&mut status, &mut known.failed, now);
         let (repository, failure) = (&known.repository, archive::failure(&known.archive, shard, moment));
         (

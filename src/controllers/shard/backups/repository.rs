@@ -1,7 +1,6 @@
 //! Surveys the repository of a shard.
 
 use kube::runtime::reflector::ObjectRef;
-use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::shard::{BackupTask, ShardState};
 use multigres_planner::upkeep::repository::{Found, OUTDATED};
@@ -13,7 +12,7 @@ use crate::topology::{Roles, SurveyOrder};
 
 /// Notes the circumstances that outdate a survey.
 pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) {
-    cx.memory.backups.known(shard.uid_str(), |known| {
+    cx.memory.backups.known(shard, |known| {
         let occasion = &mut known.repository.occasion;
         occasion.grows = !known.archive.fails();
         occasion.generation = shard.metadata.generation;
@@ -27,9 +26,8 @@ pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) {
 pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
     let can_answer = state.roles.is_led() && !state.handovers.is_under_way;
     let Some(primary) = state.roles.primary.as_ref().filter(|_| can_answer) else { return };
-    let (uid, backups) = (shard.uid_str().to_owned(), cx.memory.backups.clone());
     let is_awaited = cx.memory.with(shard, |known| known.planner.needs_backup(state.now));
-    let begun = backups.known(&uid, |known| {
+    let begun = cx.memory.backups.known(shard, |known| {
         // An expiry would look like a gap, and a backup closes one only after its verification.
         let is_free = known.task().is_none_or(|task| task != BackupTask::Other && !state.backups.is_urgent);
         let running = is_free.then(|| known.repository.begin(is_awaited, state.now))??;
@@ -43,16 +41,16 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
         mends: !state.is_paused && state.foreign.is_none(),
         commits: before.map(|before| before.survey.commits.clone()).unwrap_or_default(),
     };
-    let (cx, spec, reference) = (cx.clone(), shard.spec.clone(), ObjectRef::from_obj(shard));
+    let (cx, shard, reference) = (cx.clone(), shard.clone(), ObjectRef::from_obj(shard));
     tokio::spawn(async move {
         let survey = tokio::select! {
-            survey = timeout(OUTDATED, cx.topology.survey(&global, &spec, &order)) => survey,
+            survey = timeout(OUTDATED, cx.topology.survey(&global, &shard.spec, &order)) => survey,
             () = cx.fence.closed() => return,
         };
         match survey {
             Ok(Ok(survey)) => {
                 let found = Found::new(survey, occasion, cx.clock.moment());
-                backups.known(&uid, |known| known.repository.end(found));
+                cx.memory.backups.known(&shard, |known| known.repository.end(found));
                 drop(running);
                 cx.stores.shards.waker.wake(reference);
             }

@@ -6,7 +6,6 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::{DeleteParams, ObjectMeta, Preconditions};
-use multigres_crds::kind::StoredObject;
 use multigres_crds::schedule::Schedule;
 use multigres_crds::v1alpha1::{
     BackupSchedule, BackupType, MultiShard, MultigresBackup, MultigresBackupSpec, MultigresBackupStatus,
@@ -103,7 +102,7 @@ async fn overtake(cx: &Context, record: &MultigresBackup, now: Timestamp) {
         if overtaken(record, known, &key, now).is_none() {
             continue;
         }
-        cx.memory.backups.known(shard.uid_str(), |known| known.failed = Some(now));
+        cx.memory.backups.known(&shard, |known| known.failed = Some(now));
         let fail = |parts: &mut Vec<ShardBackup>| {
             if let Some(failed) = overtaken(record, parts, &key, now) {
                 parts.retain(|part| !key.is_of(part));

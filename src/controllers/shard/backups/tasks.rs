@@ -156,12 +156,8 @@ impl TaskContext {
                 _ if !is_fresh => continue,
                 Ok(Run::Failed(why)) => {
                     tracing::warn!(record = name, why, "no backup");
-                    let may_repeat = || {
-                        self.cx
-                            .memory
-                            .backups
-                            .known(self.shard.uid_str(), |known| known.may_repeat(&part.job_id))
-                    };
+                    let may_repeat =
+                        || self.cx.memory.backups.known(&self.shard, |known| known.may_repeat(&part.job_id));
                     if !(PASSING.iter().any(|error| why.contains(error)) && may_repeat()) {
                         return self.fail(order, why).await;
                     }
@@ -193,7 +189,7 @@ impl TaskContext {
     }
 
     async fn complete(&self, order: &Order, backup: &StoredBackup) {
-        self.cx.memory.backups.known(self.shard.uid_str(), |known| known.repository.note_change());
+        self.cx.memory.backups.known(&self.shard, |known| known.repository.note_change());
         if let Some(why) = damage(backup) {
             return self.fail(order, why).await;
         }
@@ -212,7 +208,7 @@ impl TaskContext {
         if self.write(order, |parts| self.change(parts, failed)).await.is_none() {
             return;
         }
-        self.cx.memory.backups.known(self.shard.uid_str(), |known| {
+        self.cx.memory.backups.known(&self.shard, |known| {
             known.failed = Some(now);
             known.repository.note_change();
         });
@@ -249,7 +245,7 @@ impl TaskContext {
     pub async fn expire(self, primary: Id, expiry: Expiry) {
         let expired = self.cx.topology.expire_backups(&self.global, &primary, &expiry).await;
         let failed = expired.is_err().then(|| self.cx.clock.moment());
-        self.cx.memory.backups.known(self.shard.uid_str(), |known| known.repository.expiry_failed = failed);
+        self.cx.memory.backups.known(&self.shard, |known| known.repository.expiry_failed = failed);
         let about = self.shard.object_ref(&());
         if let Err(error) = expired {
             let note = format!("Old backups could not be removed: {error}");
