@@ -26,7 +26,7 @@ pub use tenure::Fence;
 use tenure::Tenure;
 
 use crate::api_error;
-use crate::server::Gate;
+use crate::server::readiness::Gate;
 
 /// Name of the Lease.
 pub const LEASE: &str = "multigres-operator";

@@ -7,7 +7,7 @@
 mod accept;
 mod ops;
 mod read_timeout;
-mod readiness;
+pub(crate) mod readiness;
 #[cfg(test)]
 mod tests;
 
