@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use super::Error;
+use super::poolers::SET_TERM_PRIMARY;
 use super::proto::multigres::announcement::{Address, MarkedId};
 use super::proto::multigres::{
     Announcement, CohortUpdateOperation, Id, MultiPooler, PoolerAddress, SetTermPrimaryRequest,
@@ -19,9 +20,6 @@ const UPDATE_CONSENSUS_RULE: [&str; 2] = [
     "/consensus.MultiPoolerConsensus/UpdateConsensusRule",
     "/consensus.MultipoolerConsensus/UpdateConsensusRule",
 ];
-
-/// Only v0.1.0 has this method.
-pub(super) const SET_TERM_PRIMARY: &str = "/consensus.MultiPoolerConsensus/SetTermPrimary";
 
 /// The primary of a shard, and its consensus rule.
 #[derive(Clone, Copy, Debug)]

@@ -7,7 +7,6 @@ use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::succession::{Position, lsn};
 
 use super::Error;
-use super::cohort::SET_TERM_PRIMARY;
 use super::proto::multigres::{
     ConsensusStatus, GetAuthCredentialsRequest, GetAuthCredentialsResponse, MultiPooler, PostgresAction,
     PostgresStatus, SetTermPrimaryRequest, SetTermPrimaryResponse, Status, StatusRequest, StatusResponse,
@@ -30,6 +29,8 @@ const MESSAGES: [(&str, LoginFailure); 2] = [
     ("No space left on device", LoginFailure::FullVolume),
 ];
 
+/// Only v0.1.0 has this method.
+pub(super) const SET_TERM_PRIMARY: &str = "/consensus.MultiPoolerConsensus/SetTermPrimary";
 /// A method that no pooler has.
 const UNKNOWN: &str = "/consensus.MultiPoolerConsensus/Unknown";
 /// Time in which a pooler refuses a call that needs no work.

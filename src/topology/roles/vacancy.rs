@@ -4,7 +4,7 @@ use multigres_crds::v1alpha1::DurabilityPolicy;
 use multigres_planner::roles::{Failure, Vacancy};
 use multigres_planner::succession::{Voter, can_elect};
 
-use super::{ObservedPooler, half_promoted};
+use super::observed::{ObservedPooler, half_promoted};
 use crate::topology::proto::multigres::{Id, PostgresStatus, ShardRule};
 
 /// The name under which the operator asks for promises.

@@ -1,0 +1,250 @@
+//! The facts that follow from the status of one pooler.
+
+use multigres_planner::roles::HiddenFault;
+use multigres_planner::succession::{MAX_LAG, Position, lsn};
+
+use crate::topology::poolers::LoginFailure;
+use crate::topology::proto::multigres::{
+    Id, MultiPooler, PoolerServingStatus, PoolerType, PostgresStatus, RuleNumber, ShardRule, Status,
+    StatusResponse,
+};
+use crate::topology::registered::Registered;
+
+/// A registered pooler and its answer.
+#[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
+pub struct ObservedPooler {
+    pub(super) record: Registered<MultiPooler>,
+    pub(super) answer: Option<StatusResponse>,
+    pub(super) login_failure: Option<LoginFailure>,
+    pub(super) is_locked_up: bool,
+    pub(super) is_unreachable: bool,
+    pub(super) is_of_other_version: bool,
+    /// True if it is known to have no stream with recent messages from a primary, and none to a synchronous standby.
+    pub(super) is_quiet: bool,
+    pub(super) is_unannounced: bool,
+}
+
+impl ObservedPooler {
+    /// Combines a registration with the answer. An answer that comes from another pooler at the same address is
+    /// ignored.
+    pub fn new(record: Registered<MultiPooler>, answer: Option<StatusResponse>) -> Self {
+        let sender = |answer: &StatusResponse| answer.consensus_status.as_ref()?.id.clone();
+        let answer = answer.filter(|answer| sender(answer) == record.id);
+        Self {
+            record,
+            answer,
+            login_failure: None,
+            is_locked_up: false,
+            is_unreachable: false,
+            is_of_other_version: false,
+            is_quiet: false,
+            is_unannounced: false,
+        }
+    }
+
+    /// Sets the reason for which PostgreSQL opens no session.
+    pub fn with_login_failure(self, login_failure: Option<LoginFailure>) -> Self {
+        Self { login_failure, ..self }
+    }
+
+    /// Notes if it gave no answer because it waits for its own lock.
+    pub fn with_lockup(self, is_locked_up: bool) -> Self {
+        Self { is_locked_up, ..self }
+    }
+
+    /// Notes if it gave no answer because it accepts no connection.
+    pub fn unreachable(self, is_unreachable: bool) -> Self {
+        Self { is_unreachable, ..self }
+    }
+
+    /// Notes if it answers only to the names of a later version.
+    pub fn of_other_version(self, is_of_other_version: bool) -> Self {
+        Self { is_of_other_version, ..self }
+    }
+
+    /// Notes if it hears neither a primary nor a synchronous standby.
+    pub fn quiet(self, is_quiet: bool) -> Self {
+        Self { is_quiet, ..self }
+    }
+
+    /// Notes if it is the primary of which the gateways know nothing.
+    pub fn unannounced(self, primary: Option<&str>) -> Self {
+        Self { is_unannounced: primary == Some(self.record.pod()), ..self }
+    }
+
+    /// True if it runs as a standby and has a primary, but does not stream.
+    pub fn fails_to_stream(&self) -> bool {
+        !self.source().is_empty() && !self.streams()
+    }
+
+    /// True if its pooler may refuse queries once it is recruited, because it is a primary, or has followed nobody since.
+    pub fn is_demoted_by_vote(&self) -> bool {
+        let has_led = self.claims_to_lead() || self.record.serving_status() != PoolerServingStatus::Serving;
+        self.is_promoted() || (has_led && self.source().is_empty())
+    }
+
+    /// The registration.
+    pub fn record(&self) -> &Registered<MultiPooler> {
+        &self.record
+    }
+
+    pub(super) fn id(&self) -> Id {
+        self.record.id.clone().unwrap_or_default()
+    }
+
+    pub(super) fn status(&self) -> Option<&Status> {
+        self.answer.as_ref()?.status.as_ref()
+    }
+
+    /// The newest rule that it knows.
+    pub fn rule(&self) -> Option<&ShardRule> {
+        self.answer.as_ref()?.consensus_status.as_ref()?.current_position.as_ref()?.rule.as_ref()
+    }
+
+    /// True if PostgreSQL has data. The pooler may know this even if PostgreSQL is down.
+    pub(super) fn has_data(&self) -> bool {
+        self.rule().is_some()
+            || self.serves_writes()
+            || self.status().is_some_and(|status| status.is_initialized)
+    }
+
+    /// True if it names itself as the primary, which may be outdated.
+    pub(super) fn claims_to_lead(&self) -> bool {
+        self.rule().is_some_and(|rule| rule.leader_id.is_some() && rule.leader_id == self.record.id)
+    }
+
+    pub(super) fn serves_writes(&self) -> bool {
+        self.is_promoted()
+            && !self.is_unannounced
+            && self.record.serving_status() == PoolerServingStatus::Serving
+    }
+
+    /// True if its PostgreSQL accepts writes. The pooler may refuse them nevertheless.
+    pub fn is_promoted(&self) -> bool {
+        self.status().is_some_and(|status| {
+            status.postgres_ready && status.postgres_status() == PostgresStatus::Primary
+        })
+    }
+
+    /// True if its promotion has ended before its rule was written, or has not got that far yet. It stays registered as a
+    /// primary even after it was recruited again.
+    fn is_half_promoted(&self) -> bool {
+        (self.is_promoted() || self.record.r#type() == PoolerType::Primary)
+            && self.term().is_some_and(|term| self.promised() > Some(term))
+            && !self.claims_to_lead()
+    }
+
+    pub(super) fn hidden_fault(&self) -> Option<HiddenFault> {
+        if self.login_failure == Some(LoginFailure::FullVolume) {
+            Some(HiddenFault::FullVolume)
+        } else {
+            (self.is_promoted() && !self.serves_writes()).then_some(HiddenFault::UnfinishedPromotion)
+        }
+    }
+
+    /// True if it streams from its primary.
+    pub fn streams(&self) -> bool {
+        let replication = self.status().and_then(|status| status.replication_status.as_ref());
+        replication.is_some_and(|replication| replication.wal_receiver_status == "streaming")
+    }
+
+    /// Position up to which a standby has replayed WAL. Empty if unknown.
+    pub fn replayed(&self) -> &str {
+        let replication = self.status().and_then(|status| status.replication_status.as_ref());
+        replication.map_or("", |replication| &replication.last_replay_lsn)
+    }
+
+    /// The end of its WAL.
+    pub fn position(&self) -> Option<Position> {
+        self.answer.as_ref()?.consensus_status.as_ref()?.position()
+    }
+
+    /// True if it is known to have too much of a primary's WAL left to replay for a handover.
+    pub fn is_behind(&self, primary: &Self) -> bool {
+        let positions = primary.position().zip(lsn(self.replayed()));
+        positions.is_some_and(|(written, replayed)| written.lsn.saturating_sub(replayed) > MAX_LAG)
+    }
+
+    /// The host that it is configured to follow. Empty if there is none.
+    pub(super) fn source(&self) -> &str {
+        let replication = self.status().and_then(|status| status.replication_status.as_ref());
+        replication
+            .and_then(|replication| replication.primary_conn_info.as_ref())
+            .map_or("", |primary| &primary.host)
+    }
+
+    /// True if it follows another instance than the primary, and no orchestrator notices. A former primary passes WAL
+    /// on, but no acknowledgments.
+    pub fn is_astray(&self, primary: &Self) -> bool {
+        let is_unnoticed = self.record.is_reader() || !self.source().is_empty();
+        is_unnoticed && self.rule().is_some() && self.source() != primary.record.hostname
+    }
+
+    /// The term of the newest rule that PostgreSQL has written.
+    pub(super) fn term(&self) -> Option<i64> {
+        self.rule()?.rule_number.map(term)
+    }
+
+    /// The lowest term that it still accepts, as it has promised to an orchestrator.
+    pub fn promised(&self) -> Option<i64> {
+        let promise = self.answer.as_ref()?.consensus_status.as_ref()?.term_revocation.as_ref()?;
+        Some(promise.revoked_below_term)
+    }
+
+    /// True if it has been part of the consensus with its current data. A reader is never asked for a promise.
+    pub(super) fn is_member(&self) -> bool {
+        (self.record.is_reader() || self.promised().is_some_and(|term| term > 0))
+            && self.status().is_some_and(|status| status.is_initialized && !status.is_being_filled())
+    }
+
+    /// True for a standby that was recruited for a later term than that of the primary, but never got a new primary.
+    /// It refuses to follow the current one. PostgreSQL may be down, because orchestrators restart it repeatedly.
+    pub(super) fn is_abandoned(&self, leader_term: i64) -> bool {
+        let leads = self.status().is_some_and(|status| {
+            matches!(status.postgres_status(), PostgresStatus::Promoting | PostgresStatus::Primary)
+        });
+        self.promised().is_some_and(|term| term > leader_term)
+            && !leads
+            && self.source().is_empty()
+            && !self.streams()
+    }
+
+    /// True if nothing is known against its PostgreSQL, but facts about it are missing. A busy pooler omits those that
+    /// it could not read in time, and a busy PostgreSQL is not reported as ready.
+    pub(super) fn is_unsure(&self) -> bool {
+        let lacks_facts = |status: &Status| match status.postgres_status() {
+            PostgresStatus::Unknown => true,
+            PostgresStatus::Starting | PostgresStatus::Promoting => false,
+            PostgresStatus::Primary => !status.postgres_ready || self.rule().is_none(),
+            PostgresStatus::Standby => {
+                !status.postgres_ready || self.rule().is_none() || status.replication_status.is_none()
+            }
+        };
+        self.record.serving_status() == PoolerServingStatus::Serving
+            && !self.has_ended()
+            && self.status().is_none_or(lacks_facts)
+    }
+
+    /// True if it was shut down, so that it will not answer.
+    pub(super) fn has_ended(&self) -> bool {
+        self.answer.is_none() && self.record.r#type() == PoolerType::Drained
+    }
+
+    pub(super) fn is_missing(&self) -> bool {
+        self.answer.is_none() && !self.has_ended()
+    }
+}
+
+/// The half-promoted pooler, unless another one has a newer rule, or may have been promoted after it.
+pub fn half_promoted(poolers: &[ObservedPooler]) -> Option<&ObservedPooler> {
+    poolers.iter().filter(|one| one.is_half_promoted()).find(|one| {
+        !poolers.iter().filter(|other| other.id() != one.id()).any(|other| {
+            other.term() > one.term() || (other.is_half_promoted() && other.promised() >= one.promised())
+        })
+    })
+}
+
+pub(super) fn term(number: RuleNumber) -> i64 {
+    number.coordinator_term
+}
