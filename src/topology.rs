@@ -8,6 +8,7 @@
 pub mod desired;
 pub mod proto;
 
+mod access;
 mod announcement;
 mod backups;
 mod client;
@@ -17,8 +18,10 @@ mod election;
 mod error;
 mod etcd;
 mod handover;
+mod lookup;
 mod members;
 pub mod merge;
+mod observe;
 mod owner;
 mod poolers;
 mod prefix;
@@ -43,9 +46,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::BoxFuture;
-use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, TopologyReference, Truth};
+use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, Truth};
 use multigres_planner::backup::survey::Survey;
 
+pub use access::Access;
 pub use backups::{Archiver, BackupOrder, Run, SurveyOrder};
 pub use client::Client;
 pub use credentials::{ClientCredentials, ComponentTls};
@@ -60,10 +64,8 @@ pub use multigres_planner::etcd::{EtcdMember, MemberChange};
 pub use multigres_planner::roles::{HiddenFault, PoolerId, PoolerState, Role, Roles};
 pub use owner::Owner;
 pub use proto::multigres::{Id, MultiPooler};
+pub use records::RecordWrite;
 pub use tenant::{Pods, Tenant};
-
-/// Number of attempts to write a key that others write at the same time.
-const ATTEMPTS: usize = 4;
 
 /// A client of the topology.
 ///
@@ -314,41 +316,6 @@ pub trait Topology: Send + Sync + 'static {
 
     /// Lets all poolers of a shard open spare connections to PostgreSQL, before the password of the superuser changes.
     async fn open_connections(&self, _global: &Access, _shard: &MultiShardSpec) {}
-}
-
-/// Address and credentials of a topology, and credentials of the components that are registered there.
-#[derive(Clone)]
-pub struct Access {
-    /// The cluster on whose behalf the topology is used.
-    pub tenant: Tenant,
-    /// `host:port` of each endpoint, separated by commas.
-    pub address: String,
-    /// Prefix of all keys.
-    pub root: String,
-    /// Credentials, if it requires them.
-    pub credentials: Option<ClientCredentials>,
-    /// Credentials for the registered components, if they require them.
-    pub components: Option<ComponentTls>,
-}
-
-impl Access {
-    /// Access to a topology, with credentials from its Secrets.
-    pub fn new(tenant: Tenant, topology: &TopologyReference, credentials: Option<ClientCredentials>) -> Self {
-        let (address, root) = (topology.address.clone(), topology.root_path.clone());
-        Self { tenant, address, root, credentials, components: None }
-    }
-}
-
-/// Result of writing a record.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum RecordWrite {
-    /// Nothing was written, because the record was correct.
-    #[default]
-    Unchanged,
-    /// The record did not exist.
-    Created,
-    /// The record had other values.
-    Updated,
 }
 
 /// Replaces the client for clusters with fake nodes. Everything is unknown, and nothing is written.

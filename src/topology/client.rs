@@ -14,20 +14,19 @@ use multigres_planner::roles::Failure;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::cohort::CohortLeader;
 use super::desired::database_key;
 use super::election::{ElectionOrder, elect};
 use super::handover::{DirectClients, Handover, HandoverOrder};
-use super::poolers::LoginFailure;
-use super::proto::multigres::{Cell, Id, MultiPooler, Status, StatusResponse};
-use super::records::{Record, decode};
-use super::registered::Registered;
-use super::roles::{ObservedPooler, cohort_leader, roles, vacancy};
+use super::lookup::decode;
+use super::observe::{leader_of, observe_poolers, observe_without};
+use super::proto::multigres::{Cell, Id, MultiPooler};
+use super::records::Record;
+use super::roles::{ObservedPooler, roles};
 use super::rpc::BOUND;
 use super::{
     Access, Archiver, BackupOrder, Error, EtcdState, Expiry, MemberChange, RecordWrite, Roles, Run,
-    StoredBackup, Survey, SurveyOrder, Topology, announcement, backups, poolers, prefix, readers, reconnect,
-    repair, root, sql,
+    StoredBackup, Survey, SurveyOrder, Topology, backups, poolers, prefix, readers, reconnect, repair, root,
+    sql,
 };
 
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
@@ -39,14 +38,6 @@ const REJOINING: Duration = Duration::from_secs(3);
 /// Interval and time limit of the probes of a primary.
 const PROBE: Duration = Duration::from_secs(1);
 
-/// True if an instance hears neither a primary nor a synchronous standby. The pooler of a primary writes a heartbeat each second.
-const IS_QUIET: &str = "select not exists (select from pg_catalog.pg_stat_wal_receiver \
-                        where status = 'streaming' and pg_catalog.now() - last_msg_receipt_time < '3 s') \
-                        and not exists (select from pg_catalog.pg_stat_replication where sync_priority > 0)";
-/// True if a standby was started with a wrong password. See `pooler_role/pgpass.sh`.
-const HAS_WRONG_PASSWORD: &str =
-    "select pg_catalog.pg_read_file('/data/pgbackrest/pgbackrest.pgpass.wrong', 0, 0, true) is not null";
-
 /// A client of running Multigres components.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Client;
@@ -54,78 +45,6 @@ pub struct Client;
 async fn observe_roles(global: &Access, shard: &MultiShardSpec) -> Roles {
     let (poolers, unseen) = observe_poolers(global, shard).await;
     roles(&poolers, unseen, shard.durability_policy)
-}
-
-/// Asks every cell for its registered poolers of the shard, and these for their status. Also returns the names of
-/// cells and poolers that did not answer. Cells without a pool are included, because they may still have the primary.
-async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> (Vec<ObservedPooler>, Vec<String>) {
-    observe_without(global, shard, None).await
-}
-
-/// Like that, but does not wait again for a pod that has just been unreachable.
-async fn observe_without(
-    global: &Access,
-    shard: &MultiShardSpec,
-    lost: Option<&str>,
-) -> (Vec<ObservedPooler>, Vec<String>) {
-    let cells = match global.all_cells().await {
-        Ok(cells) => cells,
-        Err(error) => {
-            tracing::debug!(%error, "the cells are not known");
-            return (Vec::new(), vec![format!("topology {}", global.address)]);
-        }
-    };
-    let found = join_all(cells.iter().map(async |cell| (cell, global.of_cell(cell).poolers().await))).await;
-    let (mut registered, mut unseen) = (Vec::new(), Vec::new());
-    for (cell, poolers) in found {
-        match poolers {
-            Ok(poolers) => registered.extend(poolers.into_iter().filter(|pooler| pooler.is_of(shard))),
-            Err(error) => {
-                tracing::debug!(%error, cell = cell.name, "its poolers are not known");
-                unseen.push(format!("cell {}", cell.name));
-            }
-        }
-    }
-    let has_own_role = shard.pods.has(Feature::PoolerRole);
-    let poolers =
-        join_all(registered.into_iter().map(|pooler| ask(pooler.with_own_role(has_own_role), lost))).await;
-    let unknown = Box::pin(announcement::unannounced(&poolers)).await;
-    let poolers: Vec<_> =
-        poolers.into_iter().map(|observed| observed.unannounced(unknown.as_deref())).collect();
-    let is_vacant = vacancy(&poolers, shard.durability_policy).is_some();
-    (join_all(poolers.into_iter().map(|observed| ask_further(observed, is_vacant))).await, unseen)
-}
-
-/// Asks an instance what its status does not tell: if it still hears others although the primary seems to have failed, or
-/// why it does not stream.
-async fn ask_further(observed: ObservedPooler, is_vacant: bool) -> ObservedPooler {
-    if is_vacant && (observed.streams() || observed.is_promoted()) {
-        let is_quiet = sql::confirms(observed.record(), IS_QUIET).await;
-        return observed.quiet(is_quiet);
-    }
-    let is_locked_out = observed.record().has_own_role
-        && observed.fails_to_stream()
-        && sql::confirms(observed.record(), HAS_WRONG_PASSWORD).await;
-    if is_locked_out { observed.with_login_failure(Some(LoginFailure::WrongPassword)) } else { observed }
-}
-
-/// Asks a pooler for its status. If it does not answer, or cannot log in to PostgreSQL, looks for the reason.
-async fn ask(pooler: Registered<MultiPooler>, lost: Option<&str>) -> ObservedPooler {
-    if lost == Some(pooler.pod()) {
-        return ObservedPooler::new(pooler, None).unreachable(true);
-    }
-    let (answer, is_of_other_version) = poolers::status(&pooler).await;
-    if let Err(error) = &answer {
-        tracing::debug!(%error, pod = pooler.pod(), "its status is not known");
-    }
-    let kept_out = |answer: &StatusResponse| answer.status.as_ref().is_some_and(Status::is_kept_out);
-    let failure =
-        if answer.as_ref().is_ok_and(kept_out) { poolers::login_failure(&pooler).await } else { None };
-    let is_locked_up =
-        answer.as_ref().is_err_and(Error::may_be_at_work) && poolers::is_locked_up(&pooler).await;
-    let is_unreachable = answer.as_ref().is_err_and(Error::is_unsent);
-    let observed = ObservedPooler::new(pooler, answer.ok()).of_other_version(is_of_other_version);
-    observed.with_login_failure(failure).with_lockup(is_locked_up).unreachable(is_unreachable)
 }
 
 async fn remove_from_cohort(global: &Access, shard: &MultiShardSpec, pooler: &Id) -> Result<(), Error> {
@@ -187,10 +106,6 @@ async fn hand_over(
         }
         return handover.carry_out(shard, clients).await;
     }
-}
-
-fn leader_of(poolers: &[ObservedPooler]) -> Result<CohortLeader<'_>, Error> {
-    cohort_leader(poolers).ok_or_else(|| Error::NotRegistered { what: "a leader of the shard".to_owned() })
 }
 
 #[async_trait]

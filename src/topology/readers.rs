@@ -12,13 +12,6 @@ use super::desired::{cell_key, database_key, desired_database};
 use super::proto::multigres::Cell;
 use super::{Access, Error, root};
 
-impl Access {
-    /// Access to the root of the readers.
-    pub(super) fn of_readers(&self) -> Self {
-        Self { root: names::readers_root(&self.root), ..self.clone() }
-    }
-}
-
 /// Writes the records that differ, if a shard has readers. They stay when it no longer has any, because gateways and
 /// readers that terminate still use them.
 pub async fn ensure(global: &Access, shard: &MultiShardSpec) -> Result<(), Error> {

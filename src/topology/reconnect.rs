@@ -10,8 +10,8 @@ use prost::Message;
 use tokio::time::sleep;
 
 use super::desired::{cell_key, pooler_key};
+use super::lookup::NO_ROOT;
 use super::proto::multigres::{Cell, Id, MultiPooler};
-use super::records::NO_ROOT;
 use super::{Access, Error, root};
 
 /// Time for the gateways to watch a new cell, and to act on a removal.

@@ -1,19 +1,27 @@
-//! Reads and writes the records of cells, databases and poolers in etcd.
+//! Writes and removes the records of cells, databases and poolers in etcd.
 
-use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec};
 use prost::Message;
 
 use super::desired::{CELL, DATABASE, cell_key, database_key, desired_cell, desired_database, pooler_key};
-use super::etcd::Etcd;
-use super::merge::{MalformedMessage, WireFields, merge};
-use super::proto::etcd::KeyValue;
-use super::proto::multigres::{Cell, Id, MultiPooler};
+use super::lookup::{decode, unreadable};
+use super::merge::{WireFields, merge};
+use super::proto::multigres::{Id, MultiPooler};
 use super::registered::Registered;
-use super::{ATTEMPTS, Access, Error, RecordWrite, poolers, root};
+use super::root::ATTEMPTS;
+use super::{Access, Error, poolers, root};
 
-/// The root of a cell that only makes the gateways connect again.
-pub(super) const NO_ROOT: &str = ".";
+/// Result of writing a record.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum RecordWrite {
+    /// Nothing was written, because the record was correct.
+    #[default]
+    Unchanged,
+    /// The record did not exist.
+    Created,
+    /// The record had other values.
+    Updated,
+}
 
 /// A record that the operator writes.
 pub(super) struct Record {
@@ -73,55 +81,6 @@ impl Record {
 }
 
 impl Access {
-    pub(super) fn etcd(&self) -> Result<Etcd, Error> {
-        Etcd::new(&self.address, self.credentials.as_ref())
-    }
-
-    /// Access to the topology of a cell. Like the components, the operator uses the credentials of the global
-    /// topology for it.
-    pub(super) fn of_cell(&self, cell: &Cell) -> Self {
-        Self { address: cell.server_addresses.join(","), root: cell.root.clone(), ..self.clone() }
-    }
-
-    pub(super) async fn cell(&self, name: &str) -> Result<Self, Error> {
-        let root = if name.ends_with(names::READERS) { self.of_readers().root } else { self.root.clone() };
-        let key = cell_key(&root, name);
-        let found = self.etcd()?.get(&key).await?;
-        let found = found.ok_or_else(|| Error::NotRegistered { what: format!("cell {name}") })?;
-        Ok(self.of_cell(&decode(&found)?))
-    }
-
-    pub(super) async fn cells(&self) -> Result<Vec<Cell>, Error> {
-        let mut cells: Vec<Cell> = self.list("cells", "/Cell").await?;
-        cells.retain(|cell| cell.root != NO_ROOT);
-        Ok(cells)
-    }
-
-    /// The cells of this root, and those of its readers.
-    pub(super) async fn all_cells(&self) -> Result<Vec<Cell>, Error> {
-        let readers = self.of_readers();
-        let (cells, below) = tokio::try_join!(self.cells(), readers.cells())?;
-        Ok(cells
-            .into_iter()
-            .chain(below.into_iter().filter(|cell| cell.name.ends_with(names::READERS)))
-            .collect())
-    }
-
-    /// The tenant's poolers in a cell.
-    pub(super) async fn poolers(&self) -> Result<Vec<Registered<MultiPooler>>, Error> {
-        let records = self.list("poolers", "/Pooler").await?.into_iter();
-        Ok(records.filter_map(|record| Registered::pooler(record, self)).collect())
-    }
-
-    /// One of the tenant's poolers.
-    pub(super) async fn pooler(&self, id: &Id) -> Result<Registered<MultiPooler>, Error> {
-        let cell = self.cell(&id.cell).await?;
-        let found = cell.etcd()?.get(&pooler_key(&cell.root, id)).await?;
-        let pooler =
-            found.as_ref().map(decode).transpose()?.and_then(|record| Registered::pooler(record, self));
-        pooler.ok_or_else(|| Error::NotRegistered { what: format!("pooler {}", id.name) })
-    }
-
     /// Registers one of the tenant's poolers as it describes itself, unless it has a record.
     pub(super) async fn register(&self, record: MultiPooler) -> Result<bool, Error> {
         let unknown = || Error::NotRegistered { what: format!("the pooler of pod {}", record.pod()) };
@@ -147,23 +106,4 @@ impl Access {
         }
         if etcd.delete_if(&key, found.mod_revision).await? { Ok(()) } else { Err(Error::Conflict { key }) }
     }
-
-    /// All records of one kind. Other keys in the same directory are ignored.
-    pub(super) async fn list<M: Message + Default>(
-        &self,
-        directory: &str,
-        file: &str,
-    ) -> Result<Vec<M>, Error> {
-        let found = self.etcd()?.list(&format!("{}/{directory}/", self.root)).await?;
-        found.iter().filter(|found| found.key.ends_with(file.as_bytes())).map(decode).collect()
-    }
-}
-
-pub(super) fn decode<M: Message + Default>(found: &KeyValue) -> Result<M, Error> {
-    M::decode(found.value.as_slice())
-        .map_err(|_| unreadable(&String::from_utf8_lossy(&found.key), MalformedMessage))
-}
-
-fn unreadable(key: &str, source: MalformedMessage) -> Error {
-    Error::Unreadable { key: key.to_owned(), source }
 }

@@ -10,7 +10,10 @@ use super::etcd::Etcd;
 use super::proto::etcd::KeyValue;
 use super::proto::multigres::{Cell, MultiPooler, PoolerType};
 use super::tenant::Host;
-use super::{ATTEMPTS, Access, Error, Owner};
+use super::{Access, Error, Owner};
+
+/// Number of attempts to write a key that others write at the same time.
+pub const ATTEMPTS: usize = 4;
 
 /// Fails with [`Error::Foreign`] if a root belongs to another owner. Writes nothing.
 pub async fn check(access: &Access, etcd: &Etcd) -> Result<(), Error> {

@@ -1,0 +1,45 @@
+//! The way to a topology, with which every call begins.
+
+use multigres_crds::names;
+use multigres_crds::v1alpha1::TopologyReference;
+
+use super::proto::multigres::Cell;
+use super::{ClientCredentials, ComponentTls, Error, Etcd, Tenant};
+
+/// Address and credentials of a topology, and credentials of the components that are registered there.
+#[derive(Clone)]
+pub struct Access {
+    /// The cluster on whose behalf the topology is used.
+    pub tenant: Tenant,
+    /// `host:port` of each endpoint, separated by commas.
+    pub address: String,
+    /// Prefix of all keys.
+    pub root: String,
+    /// Credentials, if it requires them.
+    pub credentials: Option<ClientCredentials>,
+    /// Credentials for the registered components, if they require them.
+    pub components: Option<ComponentTls>,
+}
+
+impl Access {
+    /// Access to a topology, with credentials from its Secrets.
+    pub fn new(tenant: Tenant, topology: &TopologyReference, credentials: Option<ClientCredentials>) -> Self {
+        let (address, root) = (topology.address.clone(), topology.root_path.clone());
+        Self { tenant, address, root, credentials, components: None }
+    }
+
+    pub(super) fn etcd(&self) -> Result<Etcd, Error> {
+        Etcd::new(&self.address, self.credentials.as_ref())
+    }
+
+    /// Access to the topology of a cell. Like the components, the operator uses the credentials of the global
+    /// topology for it.
+    pub(super) fn of_cell(&self, cell: &Cell) -> Self {
+        Self { address: cell.server_addresses.join(","), root: cell.root.clone(), ..self.clone() }
+    }
+
+    /// Access to the root of the readers.
+    pub(super) fn of_readers(&self) -> Self {
+        Self { root: names::readers_root(&self.root), ..self.clone() }
+    }
+}

@@ -1,0 +1,70 @@
+//! Finds cells and poolers by their records.
+
+use multigres_crds::names;
+use prost::Message;
+
+use super::desired::{cell_key, pooler_key};
+use super::merge::MalformedMessage;
+use super::proto::etcd::KeyValue;
+use super::proto::multigres::{Cell, Id, MultiPooler};
+use super::registered::Registered;
+use super::{Access, Error};
+
+/// The root of a cell that only makes the gateways connect again.
+pub(super) const NO_ROOT: &str = ".";
+
+impl Access {
+    pub(super) async fn cell(&self, name: &str) -> Result<Self, Error> {
+        let root = if name.ends_with(names::READERS) { self.of_readers().root } else { self.root.clone() };
+        let key = cell_key(&root, name);
+        let found = self.etcd()?.get(&key).await?;
+        let found = found.ok_or_else(|| Error::NotRegistered { what: format!("cell {name}") })?;
+        Ok(self.of_cell(&decode(&found)?))
+    }
+
+    pub(super) async fn cells(&self) -> Result<Vec<Cell>, Error> {
+        let mut cells: Vec<Cell> = self.list("cells", "/Cell").await?;
+        cells.retain(|cell| cell.root != NO_ROOT);
+        Ok(cells)
+    }
+
+    /// The cells of this root, and those of its readers.
+    pub(super) async fn all_cells(&self) -> Result<Vec<Cell>, Error> {
+        let readers = self.of_readers();
+        let (cells, below) = tokio::try_join!(self.cells(), readers.cells())?;
+        Ok(cells
+            .into_iter()
+            .chain(below.into_iter().filter(|cell| cell.name.ends_with(names::READERS)))
+            .collect())
+    }
+
+    /// The tenant's poolers in a cell.
+    pub(super) async fn poolers(&self) -> Result<Vec<Registered<MultiPooler>>, Error> {
+        let records = self.list("poolers", "/Pooler").await?.into_iter();
+        Ok(records.filter_map(|record| Registered::pooler(record, self)).collect())
+    }
+
+    /// One of the tenant's poolers.
+    pub(super) async fn pooler(&self, id: &Id) -> Result<Registered<MultiPooler>, Error> {
+        let cell = self.cell(&id.cell).await?;
+        let found = cell.etcd()?.get(&pooler_key(&cell.root, id)).await?;
+        let pooler =
+            found.as_ref().map(decode).transpose()?.and_then(|record| Registered::pooler(record, self));
+        pooler.ok_or_else(|| Error::NotRegistered { what: format!("pooler {}", id.name) })
+    }
+
+    /// All records of one kind. Other keys in the same directory are ignored.
+    async fn list<M: Message + Default>(&self, directory: &str, file: &str) -> Result<Vec<M>, Error> {
+        let found = self.etcd()?.list(&format!("{}/{directory}/", self.root)).await?;
+        found.iter().filter(|found| found.key.ends_with(file.as_bytes())).map(decode).collect()
+    }
+}
+
+pub(super) fn decode<M: Message + Default>(found: &KeyValue) -> Result<M, Error> {
+    M::decode(found.value.as_slice())
+        .map_err(|_| unreadable(&String::from_utf8_lossy(&found.key), MalformedMessage))
+}
+
+pub(super) fn unreadable(key: &str, source: MalformedMessage) -> Error {
+    Error::Unreadable { key: key.to_owned(), source }
+}

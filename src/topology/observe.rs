@@ -1,0 +1,96 @@
+//! Asks the poolers of a shard for their state.
+
+use futures::future::join_all;
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::MultiShardSpec;
+
+use super::cohort::CohortLeader;
+use super::poolers::LoginFailure;
+use super::proto::multigres::{MultiPooler, Status, StatusResponse};
+use super::registered::Registered;
+use super::roles::{ObservedPooler, cohort_leader, vacancy};
+use super::{Access, Error, announcement, poolers, sql};
+
+/// True if an instance hears neither a primary nor a synchronous standby. The pooler of a primary writes a heartbeat each second.
+const IS_QUIET: &str = "select not exists (select from pg_catalog.pg_stat_wal_receiver \
+                        where status = 'streaming' and pg_catalog.now() - last_msg_receipt_time < '3 s') \
+                        and not exists (select from pg_catalog.pg_stat_replication where sync_priority > 0)";
+/// True if a standby was started with a wrong password. See `pooler_role/pgpass.sh`.
+const HAS_WRONG_PASSWORD: &str =
+    "select pg_catalog.pg_read_file('/data/pgbackrest/pgbackrest.pgpass.wrong', 0, 0, true) is not null";
+
+/// Asks every cell for its registered poolers of the shard, and these for their status. Also returns the names of
+/// cells and poolers that did not answer. Cells without a pool are included, because they may still have the primary.
+pub async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> (Vec<ObservedPooler>, Vec<String>) {
+    observe_without(global, shard, None).await
+}
+
+/// Like that, but does not wait again for a pod that has just been unreachable.
+pub async fn observe_without(
+    global: &Access,
+    shard: &MultiShardSpec,
+    lost: Option<&str>,
+) -> (Vec<ObservedPooler>, Vec<String>) {
+    let cells = match global.all_cells().await {
+        Ok(cells) => cells,
+        Err(error) => {
+            tracing::debug!(%error, "the cells are not known");
+            return (Vec::new(), vec![format!("topology {}", global.address)]);
+        }
+    };
+    let found = join_all(cells.iter().map(async |cell| (cell, global.of_cell(cell).poolers().await))).await;
+    let (mut registered, mut unseen) = (Vec::new(), Vec::new());
+    for (cell, poolers) in found {
+        match poolers {
+            Ok(poolers) => registered.extend(poolers.into_iter().filter(|pooler| pooler.is_of(shard))),
+            Err(error) => {
+                tracing::debug!(%error, cell = cell.name, "its poolers are not known");
+                unseen.push(format!("cell {}", cell.name));
+            }
+        }
+    }
+    let has_own_role = shard.pods.has(Feature::PoolerRole);
+    let poolers =
+        join_all(registered.into_iter().map(|pooler| ask(pooler.with_own_role(has_own_role), lost))).await;
+    let unknown = Box::pin(announcement::unannounced(&poolers)).await;
+    let poolers: Vec<_> =
+        poolers.into_iter().map(|observed| observed.unannounced(unknown.as_deref())).collect();
+    let is_vacant = vacancy(&poolers, shard.durability_policy).is_some();
+    (join_all(poolers.into_iter().map(|observed| ask_further(observed, is_vacant))).await, unseen)
+}
+
+/// Asks an instance what its status does not tell: if it still hears others although the primary seems to have failed, or
+/// why it does not stream.
+async fn ask_further(observed: ObservedPooler, is_vacant: bool) -> ObservedPooler {
+    if is_vacant && (observed.streams() || observed.is_promoted()) {
+        let is_quiet = sql::confirms(observed.record(), IS_QUIET).await;
+        return observed.quiet(is_quiet);
+    }
+    let is_locked_out = observed.record().has_own_role
+        && observed.fails_to_stream()
+        && sql::confirms(observed.record(), HAS_WRONG_PASSWORD).await;
+    if is_locked_out { observed.with_login_failure(Some(LoginFailure::WrongPassword)) } else { observed }
+}
+
+/// Asks a pooler for its status. If it does not answer, or cannot log in to PostgreSQL, looks for the reason.
+async fn ask(pooler: Registered<MultiPooler>, lost: Option<&str>) -> ObservedPooler {
+    if lost == Some(pooler.pod()) {
+        return ObservedPooler::new(pooler, None).unreachable(true);
+    }
+    let (answer, is_of_other_version) = poolers::status(&pooler).await;
+    if let Err(error) = &answer {
+        tracing::debug!(%error, pod = pooler.pod(), "its status is not known");
+    }
+    let kept_out = |answer: &StatusResponse| answer.status.as_ref().is_some_and(Status::is_kept_out);
+    let failure =
+        if answer.as_ref().is_ok_and(kept_out) { poolers::login_failure(&pooler).await } else { None };
+    let is_locked_up =
+        answer.as_ref().is_err_and(Error::may_be_at_work) && poolers::is_locked_up(&pooler).await;
+    let is_unreachable = answer.as_ref().is_err_and(Error::is_unsent);
+    let observed = ObservedPooler::new(pooler, answer.ok()).of_other_version(is_of_other_version);
+    observed.with_login_failure(failure).with_lockup(is_locked_up).unreachable(is_unreachable)
+}
+
+pub fn leader_of(poolers: &[ObservedPooler]) -> Result<CohortLeader<'_>, Error> {
+    cohort_leader(poolers).ok_or_else(|| Error::NotRegistered { what: "a leader of the shard".to_owned() })
+}
