@@ -1,10 +1,13 @@
 //! The way to a topology, with which every call begins.
 
 use multigres_crds::names;
-use multigres_crds::v1alpha1::TopologyReference;
 
 use super::proto::multigres::Cell;
 use super::{ClientCredentials, ComponentTls, Error, Etcd, Tenant};
+
+/// Makes the real calls. It keeps no connections: calls are rare, and addresses and certificates may change in between.
+#[derive(Clone, Copy, Debug)]
+pub struct Client;
 
 /// Address and credentials of a topology, and credentials of the components that are registered there.
 #[derive(Clone)]
@@ -19,16 +22,18 @@ pub struct Access {
     pub credentials: Option<ClientCredentials>,
     /// Credentials for the registered components, if they require them.
     pub components: Option<ComponentTls>,
+    /// False if the components do not really run, so that nothing may be called.
+    pub is_online: bool,
 }
 
 impl Access {
-    /// Access to a topology, with credentials from its Secrets.
-    pub fn new(tenant: Tenant, topology: &TopologyReference, credentials: Option<ClientCredentials>) -> Self {
-        let (address, root) = (topology.address.clone(), topology.root_path.clone());
-        Self { tenant, address, root, credentials, components: None }
+    /// Fails with [`Error::Absent`] if no connection may be opened.
+    pub(super) fn check_online(&self) -> Result<(), Error> {
+        if self.is_online { Ok(()) } else { Err(Error::Absent) }
     }
 
     pub(super) fn etcd(&self) -> Result<Etcd, Error> {
+        self.check_online()?;
         Etcd::new(&self.address, self.credentials.as_ref())
     }
 

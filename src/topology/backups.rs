@@ -10,20 +10,23 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use async_trait::async_trait;
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{BackupType, MultiShardSpec};
 use multigres_planner::backup::survey::Survey;
 use multigres_planner::backup::wal::WalFile;
 use multigres_planner::backup::{Expiry, StoredBackup};
+use multigres_planner::roles::PoolerId;
 
 use self::listing::Listing;
 pub use self::task::Run;
 use self::task::{Task, cause};
-use super::proto::multigres::{Id, MultiPooler};
+use super::observe::{leader_of, observe_poolers};
+use super::proto::multigres::MultiPooler;
 use super::registered::Registered;
 use super::rpc::BOUND;
-use super::{Error, sql};
+use super::{Access, Client, Error, prefix, sql};
 use crate::build::pgbackrest;
 
 /// Returns the number of files that have waited for the archiver, and the last one that it failed to archive, if none
@@ -47,9 +50,9 @@ const MAX_QUEUED: usize = 2000;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BackupOrder {
     /// The pooler of the instance that takes it.
-    pub pooler: Id,
+    pub pooler: PoolerId,
     /// The pooler of the primary, unless it is that one.
-    pub primary: Option<Id>,
+    pub primary: Option<PoolerId>,
     /// Type of the backup.
     pub type_: BackupType,
     /// ID by which the backup can be found later.
@@ -64,7 +67,7 @@ pub struct BackupOrder {
 #[derive(Clone, Debug, Default)]
 pub struct SurveyOrder {
     /// The pooler of the primary.
-    pub primary: Id,
+    pub primary: PoolerId,
     /// False if the end of the last range is needed too.
     pub grows: bool,
     /// True if the primary is told to archive files that the archive lacks.
@@ -82,108 +85,148 @@ pub struct Archiver {
     pub failed: Option<String>,
 }
 
-/// Starts a backup. A standby needs the host of its `primary`, where the backup begins and ends.
-pub async fn begin(
-    pooler: &Registered<MultiPooler>,
-    primary: Option<&str>,
-    shard: &MultiShardSpec,
-    order: &BackupOrder,
-) -> Result<(), Error> {
-    let type_ = match order.type_ {
-        BackupType::Full => "full",
-        BackupType::Differential => "diff",
-        BackupType::Incremental => "incr",
-    };
-    let names = shard.in_multigres();
-    let mut arguments = vec![
-        order.job.clone(),
-        order.creates_repository.to_string(),
-        format!("--type={type_}"),
-        // Poolers and multiadmin see only backups with these annotations.
-        format!("--annotation=table_group={}", names.table_group),
-        format!("--annotation=shard={}", names.shard),
-        format!("--annotation=multipooler_id={}", order.pooler.name),
-        format!("--annotation=pooler_type={}", if primary.is_some() { "REPLICA" } else { "PRIMARY" }),
-    ];
-    arguments.extend(shard.pods.has(Feature::Retention).then(|| "--no-expire-auto".to_owned()));
-    arguments.extend(primary.into_iter().flat_map(pgbackrest::standby_options));
-    backup_task(pooler).start(&order.attempt, include_str!("backups/backup.sh"), &arguments).await.map(drop)
+/// The steps of a backup.
+#[async_trait]
+pub trait Backups: Send + Sync {
+    /// Marks the prefix of a shard in its bucket as that of the tenant. If it has a foreign mark, returns what to do.
+    async fn mark_backups(&self, global: &Access, shard: &MultiShardSpec) -> Result<Option<String>, Error>;
+
+    /// Starts a backup. It goes on without the caller for half an hour after each look at it.
+    async fn begin_backup(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        order: &BackupOrder,
+    ) -> Result<(), Error>;
+
+    /// The state of an attempt at a backup. Ends any other attempt on its instance.
+    async fn look_at_backup(&self, global: &Access, order: &BackupOrder) -> Result<Run<StoredBackup>, Error>;
 }
 
-/// The state of an attempt. Ends any other attempt on this instance.
-pub async fn look(pooler: &Registered<MultiPooler>, order: &BackupOrder) -> Result<Run<StoredBackup>, Error> {
-    Ok(match backup_task(pooler).look(&order.attempt).await? {
-        Run::Absent => Run::Absent,
-        Run::Running(progress) => Run::Running(progress),
-        Run::Failed(output) => Run::Failed(cause(&output)),
-        // If the repository could not be read at the end, the next attempt finds the backup.
-        Run::Done(output) => {
-            let mut backups = Listing(&output).backups().into_iter().flatten();
-            backups.rfind(|backup| backup.job == order.job).map_or(Run::Absent, Run::Done)
-        }
-    })
+#[async_trait]
+impl Backups for Client {
+    async fn mark_backups(&self, global: &Access, shard: &MultiShardSpec) -> Result<Option<String>, Error> {
+        let poolers = observe_poolers(global, shard).await?;
+        prefix::mark(leader_of(&poolers)?.pooler, &global.tenant.owner_of_backups()).await
+    }
+
+    async fn begin_backup(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        order: &BackupOrder,
+    ) -> Result<(), Error> {
+        // A standby needs the host of its primary, where the backup begins and ends.
+        let primary = match &order.primary {
+            Some(primary) => Some(global.pooler(primary).await?.hostname.clone()),
+            None => None,
+        };
+        let pooler = &global.pooler(&order.pooler).await?;
+        let type_ = match order.type_ {
+            BackupType::Full => "full",
+            BackupType::Differential => "diff",
+            BackupType::Incremental => "incr",
+        };
+        let names = shard.in_multigres();
+        let mut arguments = vec![
+            order.job.clone(),
+            order.creates_repository.to_string(),
+            format!("--type={type_}"),
+            // Poolers and multiadmin see only backups with these annotations.
+            format!("--annotation=table_group={}", names.table_group),
+            format!("--annotation=shard={}", names.shard),
+            format!("--annotation=multipooler_id={}", order.pooler.name),
+            format!("--annotation=pooler_type={}", if primary.is_some() { "REPLICA" } else { "PRIMARY" }),
+        ];
+        arguments.extend(shard.pods.has(Feature::Retention).then(|| "--no-expire-auto".to_owned()));
+        arguments.extend(primary.as_deref().into_iter().flat_map(pgbackrest::standby_options));
+        backup_task(pooler)
+            .start(&order.attempt, include_str!("backups/backup.sh"), &arguments)
+            .await
+            .map(drop)
+    }
+
+    async fn look_at_backup(&self, global: &Access, order: &BackupOrder) -> Result<Run<StoredBackup>, Error> {
+        let pooler = &global.pooler(&order.pooler).await?;
+        Ok(match backup_task(pooler).look(&order.attempt).await? {
+            Run::Absent => Run::Absent,
+            Run::Running(progress) => Run::Running(progress),
+            Run::Failed(output) => Run::Failed(cause(&output)),
+            // If the repository could not be read at the end, the next attempt finds the backup.
+            Run::Done(output) => {
+                let mut backups = Listing(&output).backups().into_iter().flatten();
+                backups.rfind(|backup| backup.job == order.job).map_or(Run::Absent, Run::Done)
+            }
+        })
+    }
 }
 
 fn backup_task(pooler: &Registered<MultiPooler>) -> Task<'_> {
     Task { pooler, name: "backup" }
 }
 
-/// Compares the repository with the WAL of the primary.
-pub async fn survey(
-    primary: &Registered<MultiPooler>,
-    shard: &MultiShardSpec,
-    order: &SurveyOrder,
-) -> Result<Survey, Error> {
-    let task = Task { pooler: primary, name: "survey" };
-    let current = sql::execute(primary, CURRENT_SEGMENT.to_owned(), BOUND).await?.unwrap_or_default();
-    let current = WalFile::parse(&current).ok_or_else(|| task.error("the primary names no segment"))?;
-    let history = WalFile::history(current.timeline).to_string();
-    let result = task.finish(include_str!("backups/survey.sh"), &[history]).await?;
-    let (Ok(output) | Err(output)) = &result;
-    let listing = Listing(output);
-    let mut survey = Survey { is_former: !listing.is_of(shard), ..listing.survey(current, result.is_err()) };
+impl Access {
+    /// Compares the repository of a shard with the WAL of its primary.
+    pub async fn survey(&self, shard: &MultiShardSpec, order: &SurveyOrder) -> Result<Survey, Error> {
+        let primary = &self.pooler(&order.primary).await?;
+        let task = Task { pooler: primary, name: "survey" };
+        let current = sql::execute(primary, CURRENT_SEGMENT.to_owned(), BOUND).await?.unwrap_or_default();
+        let current = WalFile::parse(&current).ok_or_else(|| task.error("the primary names no segment"))?;
+        let history = WalFile::history(current.timeline).to_string();
+        let result = task.finish(include_str!("backups/survey.sh"), &[history]).await?;
+        let (Ok(output) | Err(output)) = &result;
+        let listing = Listing(output);
+        let mut survey =
+            Survey { is_former: !listing.is_of(shard), ..listing.survey(current, result.is_err()) };
 
-    let forgotten: Vec<String> = survey.forgotten().take(MAX_QUEUED).map(|file| file.to_string()).collect();
-    if order.mends && !forgotten.is_empty() {
-        tracing::info!(
-            first = forgotten[0],
-            files = forgotten.len(),
-            "the primary archives WAL that is missing"
-        );
-        task.finish(QUEUE, &forgotten).await?.map_err(|output| task.error(&output))?;
-        sql::execute(primary, SWITCH_SEGMENT.to_owned(), BOUND).await?;
-    }
-    for files in survey.last_segments(order.grows) {
-        let Some(&last) = files.first() else { continue };
-        let mut commit = order.commits.get(&last).copied();
-        if commit.is_none() {
-            let names: Vec<String> = files.iter().map(WalFile::to_string).collect();
-            let output = task.finish(include_str!("backups/last_commit.sh"), &names).await?;
-            commit = output.ok().and_then(|time| time.trim().parse().ok());
+        let forgotten: Vec<String> =
+            survey.forgotten().take(MAX_QUEUED).map(|file| file.to_string()).collect();
+        if order.mends && !forgotten.is_empty() {
+            tracing::info!(
+                first = forgotten[0],
+                files = forgotten.len(),
+                "the primary archives WAL that is missing"
+            );
+            task.finish(QUEUE, &forgotten).await?.map_err(|output| task.error(&output))?;
+            sql::execute(primary, SWITCH_SEGMENT.to_owned(), BOUND).await?;
         }
-        survey.commits.extend(commit.map(|commit| (last, commit)));
-    }
-    Ok(survey)
-}
-
-/// Expires backups, and WAL that no remaining backup needs. On the primary, pgBackRest's lock keeps backups out.
-pub async fn expire(primary: &Registered<MultiPooler>, expiry: &Expiry) -> Result<(), Error> {
-    let options = match expiry {
-        Expiry::Beyond { full, differential } => {
-            [format!("--repo1-retention-full={full}"), format!("--repo1-retention-diff={differential}")]
+        for files in survey.last_segments(order.grows) {
+            let Some(&last) = files.first() else { continue };
+            let mut commit = order.commits.get(&last).copied();
+            if commit.is_none() {
+                let names: Vec<String> = files.iter().map(WalFile::to_string).collect();
+                let output = task.finish(include_str!("backups/last_commit.sh"), &names).await?;
+                commit = output.ok().and_then(|time| time.trim().parse().ok());
+            }
+            survey.commits.extend(commit.map(|commit| (last, commit)));
         }
-        // pgBackRest also removes WAL that is older than the retention in its configuration, which is 7 full backups in
-        // Multigres v0.1.0. A database that keeps more could no longer be restored to every moment.
-        Expiry::Backup(id) => [format!("--set={id}"), "--repo1-retention-archive=9999999".to_owned()],
-    };
-    let task = Task { pooler: primary, name: "expiry" };
-    task.finish(r#"pgbackrest "$@" expire"#, &options).await?.map(drop).map_err(|output| task.error(&output))
-}
+        Ok(survey)
+    }
 
-/// The state of the archiver of a primary.
-pub async fn archiver(primary: &Registered<MultiPooler>) -> Result<Archiver, Error> {
-    let answer = sql::execute(primary, ARCHIVER.to_owned(), BOUND).await?.unwrap_or_default();
-    let mut words = answer.split(' ');
-    let backlog = words.next().and_then(|count| count.parse().ok()).unwrap_or_default();
-    Ok(Archiver { backlog, failed: words.next().map(str::to_owned) })
+    /// Expires backups, and WAL that no remaining backup needs. On the primary, pgBackRest's lock keeps backups out.
+    pub async fn expire_backups(&self, primary: &PoolerId, expiry: &Expiry) -> Result<(), Error> {
+        let primary = &self.pooler(primary).await?;
+        let options = match expiry {
+            Expiry::Beyond { full, differential } => {
+                [format!("--repo1-retention-full={full}"), format!("--repo1-retention-diff={differential}")]
+            }
+            // pgBackRest also removes WAL that is older than the retention in its configuration, which is 7 full backups in
+            // Multigres v0.1.0. A database that keeps more could no longer be restored to every moment.
+            Expiry::Backup(id) => [format!("--set={id}"), "--repo1-retention-archive=9999999".to_owned()],
+        };
+        let task = Task { pooler: primary, name: "expiry" };
+        task.finish(r#"pgbackrest "$@" expire"#, &options)
+            .await?
+            .map(drop)
+            .map_err(|output| task.error(&output))
+    }
+
+    /// The state of the archiver of a primary.
+    pub async fn archiver(&self, primary: &PoolerId) -> Result<Archiver, Error> {
+        let primary = &self.pooler(primary).await?;
+        let answer = sql::execute(primary, ARCHIVER.to_owned(), BOUND).await?.unwrap_or_default();
+        let mut words = answer.split(' ');
+        let backlog = words.next().and_then(|count| count.parse().ok()).unwrap_or_default();
+        Ok(Archiver { backlog, failed: words.next().map(str::to_owned) })
+    }
 }

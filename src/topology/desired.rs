@@ -59,7 +59,7 @@ pub fn desired_cell(spec: &MultiCellSpec) -> Cell {
 }
 
 /// The record of a serving pooler, without its id and its type, which the pooler knows.
-pub fn pooler_record(spec: &MultiShardSpec, hostname: String) -> MultiPooler {
+pub(super) fn pooler_record(spec: &MultiShardSpec, hostname: String) -> MultiPooler {
     let shard = spec.in_multigres();
     let ports =
         [("grpc", POOLER_GRPC), ("http", POOLER_HTTP), ("postgres", POSTGRES), ("pgbackrest", PGBACKREST)];

@@ -1,12 +1,13 @@
 //! Finds cells and poolers by their records.
 
 use multigres_crds::names;
+use multigres_planner::roles::PoolerId;
 use prost::Message;
 
 use super::desired::{cell_key, pooler_key};
 use super::merge::MalformedMessage;
 use super::proto::etcd::KeyValue;
-use super::proto::multigres::{Cell, Id, MultiPooler};
+use super::proto::multigres::{Cell, MultiPooler};
 use super::registered::Registered;
 use super::{Access, Error};
 
@@ -45,9 +46,9 @@ impl Access {
     }
 
     /// One of the tenant's poolers.
-    pub(super) async fn pooler(&self, id: &Id) -> Result<Registered<MultiPooler>, Error> {
+    pub(super) async fn pooler(&self, id: &PoolerId) -> Result<Registered<MultiPooler>, Error> {
         let cell = self.cell(&id.cell).await?;
-        let found = cell.etcd()?.get(&pooler_key(&cell.root, id)).await?;
+        let found = cell.etcd()?.get(&pooler_key(&cell.root, &id.into())).await?;
         let pooler =
             found.as_ref().map(decode).transpose()?.and_then(|record| Registered::pooler(record, self));
         pooler.ok_or_else(|| Error::NotRegistered { what: format!("pooler {}", id.name) })

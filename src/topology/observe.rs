@@ -1,15 +1,18 @@
 //! Asks the poolers of a shard for their state.
 
+use async_trait::async_trait;
+use futures::FutureExt;
 use futures::future::join_all;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShardSpec;
+use multigres_planner::roles::Roles;
 
 use super::cohort::CohortLeader;
 use super::poolers::LoginFailure;
 use super::proto::multigres::{MultiPooler, Status, StatusResponse};
 use super::registered::Registered;
-use super::roles::{ObservedPooler, cohort_leader, vacancy};
-use super::{Access, Error, announcement, poolers, sql};
+use super::roles::{ObservedPooler, cohort_leader, roles, vacancy};
+use super::{Access, Client, Error, announcement, poolers, sql};
 
 /// True if an instance hears neither a primary nor a synchronous standby. The pooler of a primary writes a heartbeat each second.
 const IS_QUIET: &str = "select not exists (select from pg_catalog.pg_stat_wal_receiver \
@@ -19,23 +22,41 @@ const IS_QUIET: &str = "select not exists (select from pg_catalog.pg_stat_wal_re
 const HAS_WRONG_PASSWORD: &str =
     "select pg_catalog.pg_read_file('/data/pgbackrest/pgbackrest.pgpass.wrong', 0, 0, true) is not null";
 
-/// Asks every cell for its registered poolers of the shard, and these for their status. Also returns the names of
-/// cells and poolers that did not answer. Cells without a pool are included, because they may still have the primary.
-pub async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> (Vec<ObservedPooler>, Vec<String>) {
-    observe_without(global, shard, None).await
+/// The state of poolers.
+#[async_trait]
+pub trait Poolers: Send + Sync {
+    /// The roles in a shard.
+    async fn roles(&self, global: &Access, shard: &MultiShardSpec) -> Roles;
 }
 
-/// Like that, but does not wait again for a pod that has just been unreachable.
+#[async_trait]
+impl Poolers for Client {
+    async fn roles(&self, global: &Access, shard: &MultiShardSpec) -> Roles {
+        let Ok((poolers, unseen)) = observe_without(global, shard, None).await else {
+            return Roles::default();
+        };
+        roles(&poolers, unseen, shard.durability_policy)
+    }
+}
+
+/// Asks every cell for its registered poolers of the shard, and these for their status. Cells without a pool are
+/// included, because they may still have the primary. Fails only if the access is not online.
+pub async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> Result<Vec<ObservedPooler>, Error> {
+    Ok(observe_without(global, shard, None).boxed().await?.0)
+}
+
+/// Like that, but does not wait again for a pod that has just been unreachable. Also names the cells that did not answer.
 pub async fn observe_without(
     global: &Access,
     shard: &MultiShardSpec,
     lost: Option<&str>,
-) -> (Vec<ObservedPooler>, Vec<String>) {
+) -> Result<(Vec<ObservedPooler>, Vec<String>), Error> {
+    global.check_online()?;
     let cells = match global.all_cells().await {
         Ok(cells) => cells,
         Err(error) => {
             tracing::debug!(%error, "the cells are not known");
-            return (Vec::new(), vec![format!("topology {}", global.address)]);
+            return Ok((Vec::new(), vec![format!("topology {}", global.address)]));
         }
     };
     let found = join_all(cells.iter().map(async |cell| (cell, global.of_cell(cell).poolers().await))).await;
@@ -56,7 +77,7 @@ pub async fn observe_without(
     let poolers: Vec<_> =
         poolers.into_iter().map(|observed| observed.unannounced(unknown.as_deref())).collect();
     let is_vacant = vacancy(&poolers, shard.durability_policy).is_some();
-    (join_all(poolers.into_iter().map(|observed| ask_further(observed, is_vacant))).await, unseen)
+    Ok((join_all(poolers.into_iter().map(|observed| ask_further(observed, is_vacant))).await, unseen))
 }
 
 /// Asks an instance what its status does not tell: if it still hears others although the primary seems to have failed, or
@@ -91,6 +112,7 @@ async fn ask(pooler: Registered<MultiPooler>, lost: Option<&str>) -> ObservedPoo
     observed.with_login_failure(failure).with_lockup(is_locked_up).unreachable(is_unreachable)
 }
 
+/// The primary among these poolers.
 pub fn leader_of(poolers: &[ObservedPooler]) -> Result<CohortLeader<'_>, Error> {
     cohort_leader(poolers).ok_or_else(|| Error::NotRegistered { what: "a leader of the shard".to_owned() })
 }

@@ -1,15 +1,20 @@
 //! Writes and removes the records of cells, databases and poolers in etcd.
 
+use std::collections::BTreeSet;
+
+use async_trait::async_trait;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec};
 use prost::Message;
 
-use super::desired::{CELL, DATABASE, cell_key, database_key, desired_cell, desired_database, pooler_key};
+use super::desired::{
+    CELL, DATABASE, cell_key, database_key, desired_cell, desired_database, pooler_key, pooler_record,
+};
 use super::lookup::{decode, unreadable};
 use super::merge::{WireFields, merge};
-use super::proto::multigres::{Id, MultiPooler};
+use super::proto::multigres::{Cell, Id, MultiPooler};
 use super::registered::Registered;
 use super::root::ATTEMPTS;
-use super::{Access, Error, poolers, root};
+use super::{Access, Client, Error, poolers, readers, root};
 
 /// Result of writing a record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -24,19 +29,19 @@ pub enum RecordWrite {
 }
 
 /// A record that the operator writes.
-pub(super) struct Record {
+struct Record {
     key: String,
     value: Vec<u8>,
     owned: WireFields,
 }
 
 impl Record {
-    pub(super) fn of_cell(global: &Access, cell: &MultiCellSpec) -> Self {
+    fn of_cell(global: &Access, cell: &MultiCellSpec) -> Self {
         let value = desired_cell(cell).encode_to_vec();
         Self { key: cell_key(&global.root, &cell.cell), value, owned: CELL }
     }
 
-    pub(super) fn of_database(global: &Access, shard: &MultiShardSpec) -> Option<Self> {
+    fn of_database(global: &Access, shard: &MultiShardSpec) -> Option<Self> {
         let value = desired_database(shard)?.encode_to_vec();
         Some(Self { key: database_key(&global.root, &shard.database), value, owned: DATABASE })
     }
@@ -46,7 +51,7 @@ impl Record {
         merge(existing, &self.value, self.owned).map_err(|error| unreadable(&self.key, error))
     }
 
-    pub(super) async fn ensure(&self, global: &Access) -> Result<RecordWrite, Error> {
+    async fn ensure(&self, global: &Access) -> Result<RecordWrite, Error> {
         let etcd = global.etcd()?;
         for _ in 0..ATTEMPTS {
             let (value, revision, written) = match etcd.get(&self.key).await? {
@@ -66,7 +71,7 @@ impl Record {
 
     /// Removes the record if it is in the tenant's root, still has the operator's values, and has not changed since it
     /// was read.
-    pub(super) async fn remove(&self, global: &Access) -> Result<(), Error> {
+    async fn remove(&self, global: &Access) -> Result<(), Error> {
         let etcd = global.etcd()?;
         let Some(found) = etcd.get(&self.key).await? else { return Ok(()) };
         match root::check(global, &etcd).await {
@@ -80,9 +85,110 @@ impl Record {
     }
 }
 
+/// The marks of roots, and the records of cells.
+#[async_trait]
+pub trait Records: Send + Sync {
+    /// Fails with [`Error::Foreign`] if a root belongs to another cluster.
+    async fn check_root(&self, access: &Access) -> Result<(), Error>;
+
+    /// Like [`Self::check_root`], and marks the root as that of the tenant. Every write of a record does this first.
+    async fn claim_root(&self, access: &Access) -> Result<(), Error>;
+
+    /// Writes the record of a cell if it is missing or different.
+    async fn ensure_cell(&self, global: &Access, cell: &MultiCellSpec) -> Result<RecordWrite, Error>;
+
+    /// Removes the record of a cell, if it still has the operator's values.
+    async fn remove_cell(&self, global: &Access, cell: &MultiCellSpec) -> Result<(), Error>;
+}
+
+#[async_trait]
+impl Records for Client {
+    async fn check_root(&self, access: &Access) -> Result<(), Error> {
+        root::check(access, &access.etcd()?).await
+    }
+
+    async fn claim_root(&self, access: &Access) -> Result<(), Error> {
+        root::claim(access, &access.etcd()?).await
+    }
+
+    async fn ensure_cell(&self, global: &Access, cell: &MultiCellSpec) -> Result<RecordWrite, Error> {
+        Record::of_cell(global, cell).ensure(global).await
+    }
+
+    async fn remove_cell(&self, global: &Access, cell: &MultiCellSpec) -> Result<(), Error> {
+        Record::of_cell(global, cell).remove(global).await
+    }
+}
+
 impl Access {
-    /// Registers one of the tenant's poolers as it describes itself, unless it has a record.
-    pub(super) async fn register(&self, record: MultiPooler) -> Result<bool, Error> {
+    /// Removes the tenant's mark from a root that has no records any more.
+    pub async fn release_root(&self) -> Result<(), Error> {
+        root::release(self, &self.etcd()?).await
+    }
+
+    /// Writes the record of a shard's database if it is missing or different, and if this shard is responsible for
+    /// it.
+    pub async fn ensure_database(&self, shard: &MultiShardSpec) -> Result<RecordWrite, Error> {
+        let Some(record) = Record::of_database(self, shard) else { return Ok(RecordWrite::Unchanged) };
+        let written = record.ensure(self).await?;
+        readers::ensure(self, shard).await?;
+        Ok(written)
+    }
+
+    /// Removes the record of a shard's database, if this shard is responsible for it and it still has the operator's
+    /// values.
+    pub async fn remove_database(&self, shard: &MultiShardSpec) -> Result<(), Error> {
+        let Some(record) = Record::of_database(self, shard) else { return Ok(()) };
+        readers::remove(self, shard).await?;
+        record.remove(self).await
+    }
+
+    /// The tenant's databases that have a pooler registered in a topology root.
+    pub async fn registered_databases(&self) -> Result<BTreeSet<String>, Error> {
+        let mut databases = BTreeSet::new();
+        for cell in self.cells().await? {
+            let poolers = self.of_cell(&cell).poolers().await?;
+            databases.extend(poolers.iter().map(|pooler| pooler.database().to_owned()));
+        }
+        Ok(databases)
+    }
+
+    /// Removes the records of databases that have left a topology root, and those of their poolers.
+    pub async fn forget_databases(&self, databases: &BTreeSet<String>) -> Result<(), Error> {
+        let etcd = self.etcd()?;
+        root::check(self, &etcd).await?;
+        for cell in self.cells().await? {
+            let cell = self.of_cell(&cell);
+            let poolers = cell.poolers().await?;
+            let left = poolers.iter().filter(|pooler| databases.contains(pooler.database()));
+            for id in left.filter_map(|pooler| pooler.id.as_ref()) {
+                cell.deregister(id).await?;
+            }
+        }
+        for database in databases {
+            etcd.delete(&database_key(&self.root, database)).await?;
+        }
+        Ok(())
+    }
+
+    /// Removes the records that lead to the etcd of a cell, also from the roots of units that no longer exist.
+    pub async fn forget_etcd(&self, address: &str) -> Result<(), Error> {
+        let etcd = self.etcd()?;
+        root::check(self, &etcd).await?;
+        for found in etcd.list(&format!("{}/", self.root)).await? {
+            let key = String::from_utf8_lossy(&found.key);
+            let leads_there = |cell: Cell| cell.server_addresses == [address];
+            if key.ends_with("/Cell") && decode(&found).is_ok_and(leads_there) {
+                etcd.delete_if(&key, found.mod_revision).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Registers one of the tenant's poolers as it describes itself, unless it has a record. Returns true if it did.
+    pub async fn register_pooler(&self, shard: &MultiShardSpec, hostname: String) -> Result<bool, Error> {
+        self.check_online()?;
+        let record = pooler_record(shard, hostname);
         let unknown = || Error::NotRegistered { what: format!("the pooler of pod {}", record.pod()) };
         let answer =
             poolers::status(&Registered::pooler(record.clone(), self).ok_or_else(unknown)?).await.0?;

@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::http::uri::PathAndQuery;
+use futures::FutureExt;
 use multigres_crds::address::Endpoint;
 use prost::Message;
 use tonic::client::Grpc;
@@ -91,7 +92,9 @@ impl GrpcPeer {
     {
         let mut request = Request::new(request);
         request.set_timeout(bound);
-        match tokio::time::timeout(bound, unary(self.channel.clone(), method, request)).await {
+        // The box keeps the futures of all callers small.
+        match tokio::time::timeout(bound, unary::<Q, A>(self.channel.clone(), method, request).boxed()).await
+        {
             Ok(result) => result.map_err(|status| self.error(&status)),
             Err(_) => Err(self.unreachable("no answer in time".to_owned(), true)),
         }

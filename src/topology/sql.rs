@@ -63,16 +63,6 @@ pub fn literal(text: &str) -> String {
     format!("E'{}'", text.replace('\\', r"\\").replace('\'', "''"))
 }
 
-/// Ends the sessions of direct clients that have at least an age, unless the instance is a primary.
-pub async fn end_sessions_on_standby(standby: &Registered<MultiPooler>, age: Duration) -> Result<(), Error> {
-    let query = format!(
-        "{END_DIRECT_SESSIONS} and pg_catalog.pg_is_in_recovery() \
-         and pg_catalog.age(pg_catalog.now(), backend_start) operator(pg_catalog.>=) '{} seconds'",
-        age.as_secs()
-    );
-    in_session(standby, None, query, BOUND).await.map(drop)
-}
-
 /// Runs a quick query on any instance, if possible with the pooler's own role, whose connections no client can use up.
 pub async fn ask(pooler: &Registered<MultiPooler>, query: &str) -> Result<String, Error> {
     if pooler.has_own_role {

@@ -20,7 +20,8 @@ use multigres_operator::topology::proto::multigres::{
     Id, MultiPooler, PoolerServingStatus, PoolerType, ShardKey,
 };
 use multigres_operator::topology::{
-    Access, Client, ClientCredentials, ComponentTls, Error, Etcd, Pods, RecordWrite, Tenant, Topology,
+    Access, Client, ClientCredentials, ComponentTls, Error, Etcd, Pods, Poolers, RecordWrite, Records,
+    Servers, Sql, Tenant,
 };
 use prost::Message;
 use serde_json::json;
@@ -148,7 +149,14 @@ async fn serves(access: &Access) {
 
 fn access(address: &str, credentials: Option<ClientCredentials>) -> Access {
     let tenant = tenant("ns", "c", "1");
-    Access { tenant, address: address.to_owned(), root: ROOT.to_owned(), credentials, components: None }
+    Access {
+        tenant,
+        address: address.to_owned(),
+        root: ROOT.to_owned(),
+        credentials,
+        components: None,
+        is_online: true,
+    }
 }
 
 /// The pods of a namespace, all on this machine: `c-0` and `c-1` of the cluster `c`.
@@ -208,14 +216,14 @@ async fn records_are_created_once() -> anyhow::Result<()> {
     let (access, cell, shard) = (server.access(), cell("etcd:2379"), shard());
     for expected in [RecordWrite::Created, RecordWrite::Unchanged] {
         assert_eq!(Client.ensure_cell(&access, &cell).await?, expected);
-        assert_eq!(Client.ensure_database(&access, &shard).await?, expected);
+        assert_eq!(access.ensure_database(&shard).await?, expected);
     }
     let database = desired_database(&shard).context("this shard writes it")?;
     assert_eq!(server.value(&cell_key(ROOT, "zone1")).await, desired_cell(&cell).encode_to_vec());
     assert_eq!(server.value(&database_key(ROOT, "postgres")).await, database.encode_to_vec());
 
     let other = MultiShardSpec { database_record: None, ..shard };
-    assert_eq!(Client.ensure_database(&access, &other).await?, RecordWrite::Unchanged);
+    assert_eq!(access.ensure_database(&other).await?, RecordWrite::Unchanged);
     Ok(())
 }
 
@@ -273,10 +281,10 @@ async fn only_records_of_the_operator_are_removed() -> anyhow::Result<()> {
     Client.ensure_cell(&access, &theirs).await?;
     Client.remove_cell(&access, &ours).await?;
     assert!(server.etcd().get(&cell_key(ROOT, "zone1")).await?.is_some());
-    Client.ensure_database(&access, &shard).await?;
+    access.ensure_database(&shard).await?;
     for _ in 0..2 {
         Client.remove_cell(&access, &theirs).await?;
-        Client.remove_database(&access, &shard).await?;
+        access.remove_database(&shard).await?;
         let keys: Vec<_> = server.etcd().list("/").await?.into_iter().map(|found| found.key).collect();
         assert_eq!(keys, [mark_key(ROOT).into_bytes()]);
     }
@@ -384,7 +392,7 @@ async fn only_the_internal_certificate_of_the_cluster_is_accepted() -> anyhow::R
     let call = async |credentials: ClientCredentials, name: &str| {
         let components = ComponentTls { credentials, server_name: name.to_owned() };
         let access = Access { components: Some(components), ..topology.access() };
-        Client.query(&access, &id, String::new()).await
+        Client.query(&access, &id.clone().into(), String::new()).await
     };
     let answer = call(pki.client()?, NAME).await.unwrap_err();
     assert!(answer.is_unimplemented(), "{answer}: {}", answer.why());
@@ -399,7 +407,7 @@ async fn only_the_internal_certificate_of_the_cluster_is_accepted() -> anyhow::R
         assert!(error.why().contains(expected), "{}", error.why());
     }
     let impostor = ClientCredentials { authority: pki.client()?.authority, ..stranger };
-    let in_plain_text = Client.query(&topology.access(), &id, String::new()).await;
+    let in_plain_text = Client.query(&topology.access(), &id.clone().into(), String::new()).await;
     for (who, answer) in [("an impostor", call(impostor, NAME).await), ("plain text", in_plain_text)] {
         assert!(!answer.is_err_and(|error| error.is_unimplemented()), "{who} was let in");
     }
@@ -444,7 +452,7 @@ async fn an_unreachable_pooler_is_named_and_stays_registered() -> anyhow::Result
     assert_eq!(Id::from(&roles.members["c-0"].id), ours);
 
     // The leader, which is unknown, may still rely on the pooler's copies of commits.
-    let error = Client.remove_pooler(&access, &shard, &ours).await.unwrap_err();
+    let error = access.remove_pooler(&shard, &ours.clone().into()).await.unwrap_err();
     assert_eq!(error.to_string(), "a leader of the shard is not registered");
     assert!(server.etcd().get(&pooler_key(&root, &ours)).await?.is_some());
     Ok(())
@@ -454,7 +462,7 @@ async fn an_unreachable_pooler_is_named_and_stays_registered() -> anyhow::Result
 async fn a_query_needs_a_registered_pooler_that_answers() -> anyhow::Result<()> {
     let server = Server::start().await?;
     let (access, id) = (server.access(), pooler_id(&shard(), "zone1", "main", 0));
-    let error = async || Client.query(&access, &id, String::new()).await.unwrap_err();
+    let error = async || Client.query(&access, &id.clone().into(), String::new()).await.unwrap_err();
     assert_eq!(error().await.to_string(), "cell zone1 is not registered");
 
     Client.ensure_cell(&access, &cell(&server.address)).await?;

@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use kube::api::{Api, ListParams};
 use multigres_crds::labels;
-use multigres_operator::topology::Id;
+use multigres_operator::topology::proto::multigres::Id;
 use multigres_operator::topology::proto::multigres::id::ComponentType;
 use prost::Message;
 use testbed::Node;

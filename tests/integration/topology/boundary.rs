@@ -43,7 +43,7 @@ async fn a_stranger_changes_nothing_in_a_marked_root() -> anyhow::Result<()> {
     let server = Server::start().await?;
     let (cell, shard) = (cell(&server.address), shard());
     Client.ensure_cell(&server.access(), &cell).await?;
-    Client.ensure_database(&server.access(), &shard).await?;
+    server.access().ensure_database(&shard).await?;
     server.register(0, "ns", PoolerType::Primary).await;
     assert_eq!(server.value(&mark_key(ROOT)).await, b"ns_c_1");
     let before = server.keys().await;
@@ -57,12 +57,12 @@ async fn a_stranger_changes_nothing_in_a_marked_root() -> anyhow::Result<()> {
             assert!(is_foreign(&Client.check_root(&access).await), "{root}");
             assert!(is_foreign(&Client.claim_root(&access).await), "{root}");
             assert!(is_foreign(&Client.ensure_cell(&access, &other_cell).await), "{root}");
-            assert!(is_foreign(&Client.ensure_database(&access, &other_shard).await), "{root}");
-            assert!(is_foreign(&Client.forget_databases(&access, &databases).await), "{root}");
+            assert!(is_foreign(&access.ensure_database(&other_shard).await), "{root}");
+            assert!(is_foreign(&access.forget_databases(&databases).await), "{root}");
             // Its deletion must not wait.
             Client.remove_cell(&access, &cell).await?;
-            Client.remove_database(&access, &shard).await?;
-            Client.release_root(&access).await?;
+            access.remove_database(&shard).await?;
+            access.release_root().await?;
         }
     }
     assert_eq!(server.keys().await, before);
@@ -82,7 +82,7 @@ async fn a_root_is_handed_over_by_the_command_in_the_message() -> anyhow::Result
     server.put(key, mark.into()).await;
     let unit = Access { root: format!("{ROOT}/_uabcdefgh"), ..next.clone() };
     for access in [&next, &unit] {
-        Client.ensure_database(access, &shard()).await?;
+        access.ensure_database(&shard()).await?;
     }
     assert!(is_foreign(&Client.claim_root(&former).await));
     Ok(())
@@ -101,13 +101,13 @@ async fn a_mark_is_completed_and_lasts_as_long_as_the_records() -> anyhow::Resul
     Client.ensure_cell(&unsure, &cell).await?;
     let before = server.keys().await;
     Client.claim_root(&server.access()).await?;
-    Client.release_root(&server.access()).await?;
+    server.access().release_root().await?;
     assert_eq!(server.keys().await, before);
 
     Client.remove_cell(&server.access(), &cell).await?;
-    Client.release_root(&stranger(&server, ROOT)).await?;
+    stranger(&server, ROOT).release_root().await?;
     assert!(is_foreign(&Client.check_root(&stranger(&server, ROOT)).await));
-    Client.release_root(&server.access()).await?;
+    server.access().release_root().await?;
     // Poolers leave their records behind.
     server.register(0, "ns", PoolerType::Replica).await;
     Client.claim_root(&stranger(&server, ROOT)).await?;
@@ -163,7 +163,7 @@ async fn a_managed_etcd_belongs_to_its_cluster() -> anyhow::Result<()> {
     assert!(is_foreign(&Client.claim_root(&access("other")).await));
 
     let change = MemberChange::AddLearner(format!("http://{}", nobody()));
-    let error = Client.change_members(&access("other"), &change).await.unwrap_err();
+    let error = access("other").change_members(&change).await.unwrap_err();
     assert!(error.to_string().contains("another cluster"), "{error}");
     assert_eq!(Client.etcd(&server.access()).await?.members.len(), 1);
     Ok(())
@@ -181,9 +181,9 @@ async fn only_the_owner_removes_the_records_of_a_deleted_etcd() -> anyhow::Resul
     for access in [&server.access(), &unit] {
         Client.ensure_cell(access, &cell("deleted:2379")).await?;
     }
-    assert!(is_foreign(&Client.forget_etcd(&stranger(&server, ROOT), "deleted:2379").await));
+    assert!(is_foreign(&stranger(&server, ROOT).forget_etcd("deleted:2379").await));
     assert_eq!(server.keys().await.len(), without.len() + 2);
-    Client.forget_etcd(&server.access(), "deleted:2379").await?;
+    server.access().forget_etcd("deleted:2379").await?;
     assert_eq!(server.keys().await, without);
     Ok(())
 }
@@ -219,24 +219,24 @@ async fn forged_records_reach_nothing_of_another_cluster() -> anyhow::Result<()>
         victim.put(&key, forged(hostname)).await;
         let roles = Client.roles(&access, &shard).await;
         assert!(!roles.has_poolers(), "{hostname}: {roles:?}");
-        assert!(Client.archiver(&access, &id).await.is_err());
-        let error = Client.query(&access, &id, String::new()).await.unwrap_err();
+        assert!(access.archiver(&id.clone().into()).await.is_err());
+        let error = Client.query(&access, &id.clone().into(), String::new()).await.unwrap_err();
         assert_eq!(error.to_string(), format!("pooler {} is not registered", id.name));
-        assert_eq!(Client.registered_databases(&access).await?, BTreeSet::new());
-        Client.forget_databases(&access, &[shard.database.clone()].into()).await?;
+        assert_eq!(access.registered_databases().await?, BTreeSet::new());
+        access.forget_databases(&[shard.database.clone()].into()).await?;
         assert_eq!(victim.value(&key).await, forged(hostname));
     }
     // A Service without a pod may be an alias.
     victim.put(&key, forged("c-9.other.svc.localhost")).await;
     assert_eq!(Client.roles(&access, &shard).await.unseen, ["pooler c-9"]);
-    assert!(Client.query(&access, &id, String::new()).await.unwrap_err().is_unsent());
+    assert!(Client.query(&access, &id.clone().into(), String::new()).await.unwrap_err().is_unsent());
     assert!(listener.accept().is_err(), "the operator has connected");
 
     // Its own pod is called, at the address that the API server has.
     victim.put(&key, forged("c-0.other.svc.localhost")).await;
     Client.roles(&access, &shard).await;
     assert!(listener.accept().is_ok());
-    Client.forget_databases(&access, &[shard.database.clone()].into()).await?;
+    access.forget_databases(&[shard.database.clone()].into()).await?;
     assert_eq!(victim.etcd().get(&key).await?, None);
     Ok(())
 }

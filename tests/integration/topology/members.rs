@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
-use multigres_operator::topology::{Access, Client, Error, EtcdState, MemberChange, Topology};
+use multigres_operator::topology::{Access, Client, Error, EtcdState, MemberChange, Servers};
 use multigres_planner::etcd::{Bootstrap, MemberAction, MemberStep, Peer, PodState, plan};
 use tempfile::TempDir;
 use testbed::binaries::ETCD;
@@ -139,7 +139,7 @@ impl Members {
     async fn change(&self, change: &MemberChange) -> anyhow::Result<()> {
         let before = self.state().await?.members;
         let done = async {
-            while let Err(error) = Client.change_members(&self.access(0), change).await {
+            while let Err(error) = self.access(0).change_members(change).await {
                 eprintln!("{error}");
                 tokio::time::sleep(Duration::from_millis(500)).await;
                 // A call that has timed out may have made the change.

@@ -1,0 +1,173 @@
+//! Changes the primary and the cohort of a shard. Each call first asks the poolers again.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use futures::future::BoxFuture;
+use multigres_crds::v1alpha1::MultiShardSpec;
+use multigres_planner::roles::{Failure, PoolerId};
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::election::{ElectionOrder, elect};
+use super::handover::{DirectClients, Handover, HandoverOrder};
+use super::observe::{leader_of, observe_poolers, observe_without};
+use super::proto::multigres::Id;
+use super::roles::ObservedPooler;
+use super::{Access, Client, Error, poolers, repair, root, sql};
+
+/// Longest duration of the checkpoint before a handover.
+const CHECKPOINT: Duration = Duration::from_mins(2);
+/// Longest time for which a handover waits until all standbys are in the cohort.
+const REJOINING: Duration = Duration::from_secs(3);
+/// Interval and time limit of the probes of a primary.
+const PROBE: Duration = Duration::from_secs(1);
+
+/// The steps of a failover.
+#[async_trait]
+pub trait Consensus: Send + Sync {
+    /// Elects a primary. Returns its pod, None if the election is no longer needed, or the reason why it has failed.
+    async fn elect(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        order: &ElectionOrder,
+        clients: &dyn DirectClients,
+    ) -> Result<Option<String>, String>;
+
+    /// Returns once a pooler accepts no connection.
+    async fn until_unreachable(&self, pooler: SocketAddr);
+}
+
+#[async_trait]
+impl Consensus for Client {
+    async fn elect(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        order: &ElectionOrder,
+        clients: &dyn DirectClients,
+    ) -> Result<Option<String>, String> {
+        let began = Instant::now();
+        // The standbys tell if it has returned.
+        let lost = order
+            .vacancy
+            .as_ref()
+            .filter(|vacancy| vacancy.failure == Failure::Unreachable && vacancy.is_confirmed);
+        let (poolers, unseen) = observe_without(global, shard, lost.map(|vacancy| vacancy.primary.as_str()))
+            .await
+            .map_err(|error| error.to_string())?;
+        // The orchestrators leave an election alone for 4 s from this time.
+        let order = &ElectionOrder { at: order.at + began.elapsed(), ..order.clone() };
+        Box::pin(elect(&poolers, unseen.is_empty(), order, shard.durability_policy, clients)).await
+    }
+
+    async fn until_unreachable(&self, pooler: SocketAddr) {
+        loop {
+            sleep(PROBE).await;
+            if !matches!(timeout(PROBE, TcpStream::connect(pooler)).await, Ok(Ok(_))) {
+                return;
+            }
+        }
+    }
+}
+
+/// Replaces the [`Client`] if no pod runs, because a probe has no [`Access`] that could stop it.
+pub struct Offline;
+
+#[async_trait]
+impl Consensus for Offline {
+    async fn elect(
+        &self,
+        _: &Access,
+        _: &MultiShardSpec,
+        _: &ElectionOrder,
+        _: &dyn DirectClients,
+    ) -> Result<Option<String>, String> {
+        Err(Error::Absent.to_string())
+    }
+
+    async fn until_unreachable(&self, _: SocketAddr) {
+        std::future::pending::<()>().await;
+    }
+}
+
+impl Access {
+    /// Makes a standby the primary. Returns its pod, or the reason why this failed. Dropping the future leaves the
+    /// shard without a primary until an election.
+    ///
+    /// The primary first writes a checkpoint, so that it has little left to write while statements wait. The handover
+    /// waits for it until `hurry` is ready.
+    pub async fn hand_over(
+        &self,
+        shard: &MultiShardSpec,
+        order: &HandoverOrder,
+        hurry: BoxFuture<'_, ()>,
+        clients: &dyn DirectClients,
+    ) -> Result<String, String> {
+        let poolers = observe_poolers(self, shard).await.map_err(|error| error.to_string())?;
+        let first = Handover::of(&poolers, order)?;
+        let primary = leader_of(&poolers).map_err(|error| error.to_string())?;
+        let preparation = async {
+            if let Err(error) = sql::execute(primary.pooler, "checkpoint".to_owned(), CHECKPOINT).await {
+                tracing::warn!(%error, "the handover begins without a checkpoint");
+            }
+            first.await_replay().await
+        };
+        tokio::select! {
+            prepared = poolers::unless_lost(primary.pooler, preparation) => prepared?,
+            () = hurry => tracing::warn!("the handover begins unprepared, because the pod of the primary terminates"),
+        }
+        // An orchestrator that has not reached a new pod yet removes it from the cohort, and the others add it again.
+        let deadline = Instant::now() + REJOINING;
+        loop {
+            let poolers = observe_poolers(self, shard).await.map_err(|error| error.to_string())?;
+            let (handover, now) =
+                (Handover::of(&poolers, order)?, leader_of(&poolers).map_err(|error| error.to_string())?);
+            if !handover.has_all_voters() && Instant::now() < deadline {
+                sleep(REJOINING / 15).await;
+                continue;
+            }
+            if primary.rule.cohort_members.iter().any(|id| !now.rule.cohort_members.contains(id)) {
+                return Err("the cohort has lost a member during the checkpoint".to_owned());
+            }
+            return handover.carry_out(shard, clients).await;
+        }
+    }
+
+    /// Removes a pooler that will not return: its record, and its membership in the cohort, so that commits no longer
+    /// depend on it. Multigres does not do this itself.
+    pub async fn remove_pooler(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<(), Error> {
+        self.remove_from_cohort(shard, pooler).await?;
+        root::check(self, &self.etcd()?).await?;
+        self.cell(&pooler.cell).await?.deregister(&Id::from(pooler)).await
+    }
+
+    /// Removes a pooler from the cohort of a shard, so that the primary no longer counts its copies. The pooler
+    /// stays registered.
+    pub async fn remove_from_cohort(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<(), Error> {
+        let poolers = observe_poolers(self, shard).await?;
+        leader_of(&poolers)?.remove(&Id::from(pooler)).await
+    }
+
+    /// Makes a standby discard the WAL that its primary does not have. Returns when this is done, which may take long.
+    pub async fn rewind_pooler(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<(), Error> {
+        let pooler = &Id::from(pooler);
+        let poolers = observe_poolers(self, shard).await?;
+        let leader = leader_of(&poolers)?;
+        let is_target = |observed: &&ObservedPooler| observed.record().id.as_ref() == Some(pooler);
+        let lost = poolers.iter().find(is_target).filter(|_| leader.pooler.id.as_ref() != Some(pooler));
+        let lost = lost.ok_or_else(|| Error::NotRegistered { what: format!("a standby {}", pooler.name) })?;
+        tokio::select! {
+            rewound = repair::rewind(lost.record(), leader.pooler) => rewound,
+            never = repair::archive_continually(leader.pooler) => match never {},
+        }
+    }
+
+    /// Makes a standby follow the primary.
+    pub async fn point_standby(&self, shard: &MultiShardSpec, standby: &PoolerId) -> Result<(), Error> {
+        let poolers = observe_poolers(self, shard).await?;
+        leader_of(&poolers)?.lead(&self.pooler(standby).await?).await
+    }
+}

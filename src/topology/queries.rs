@@ -1,0 +1,84 @@
+//! Runs the SQL of the controllers on the instances of a shard.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use futures::future::join_all;
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::MultiShardSpec;
+use multigres_planner::roles::PoolerId;
+
+use super::observe::{leader_of, observe_poolers};
+use super::rpc::BOUND;
+use super::sql::{self, END_DIRECT_SESSIONS};
+use super::{Access, Client, Error};
+
+/// Longest duration of a transaction. It may change the rights to thousands of tables.
+const TRANSACTION: Duration = Duration::from_secs(15);
+
+/// Statements of the superuser.
+#[async_trait]
+pub trait Sql: Send + Sync {
+    /// Runs SQL on the primary of a shard as the superuser, in one transaction. Returns the first value, if the first
+    /// statement has a result.
+    async fn execute(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        statements: String,
+    ) -> Result<Option<String>, Error>;
+
+    /// Like [`Self::execute`], on one instance, which may be a standby.
+    async fn query(
+        &self,
+        global: &Access,
+        pooler: &PoolerId,
+        statements: String,
+    ) -> Result<Option<String>, Error>;
+}
+
+#[async_trait]
+impl Sql for Client {
+    async fn execute(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        statements: String,
+    ) -> Result<Option<String>, Error> {
+        let poolers = observe_poolers(global, shard).await?;
+        sql::execute(leader_of(&poolers)?.pooler, statements, TRANSACTION).await
+    }
+
+    async fn query(
+        &self,
+        global: &Access,
+        pooler: &PoolerId,
+        statements: String,
+    ) -> Result<Option<String>, Error> {
+        sql::in_session(&global.pooler(pooler).await?, None, statements, BOUND).await
+    }
+}
+
+impl Access {
+    /// Ends the sessions of direct clients that have at least an age, unless the instance is a primary.
+    pub async fn end_sessions(&self, standby: &PoolerId, age: Duration) -> Result<(), Error> {
+        let query = format!(
+            "{END_DIRECT_SESSIONS} and pg_catalog.pg_is_in_recovery() \
+             and pg_catalog.age(pg_catalog.now(), backend_start) operator(pg_catalog.>=) '{} seconds'",
+            age.as_secs()
+        );
+        sql::in_session(&self.pooler(standby).await?, None, query, BOUND).await.map(drop)
+    }
+
+    /// Ends sessions of direct clients that have taken the reserved connections of an instance. Returns their number.
+    pub async fn free_reserve(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<u32, Error> {
+        let pooler = self.pooler(pooler).await?.with_own_role(shard.pods.has(Feature::PoolerRole));
+        Ok(sql::ask(&pooler, include_str!("free_reserve.sql")).await?.parse().unwrap_or_default())
+    }
+
+    /// Lets all poolers of a shard open spare connections to PostgreSQL, before the password of the superuser changes.
+    pub async fn open_connections(&self, shard: &MultiShardSpec) {
+        let poolers = observe_poolers(self, shard).await.unwrap_or_default();
+        join_all(poolers.iter().map(|observed| sql::open_connections(observed.record()))).await;
+    }
+}
