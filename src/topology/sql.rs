@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 use multigres_planner::logins::{POOLER, SEARCH_PATH};
+use postgres_protocol::escape::escape_literal;
 
 use super::proto::multigres::{
     ExecuteOptions, ExecuteQueryRequest, ExecuteQueryResponse, MultiPooler, PoolerType, Target,
@@ -51,16 +52,11 @@ pub async fn execute(
 /// last line. Both pass through a file.
 pub async fn shell(pooler: &Registered<MultiPooler>, script: &str, file: &str) -> Result<String, Error> {
     let program = format!("(\n{script}\n) >{file} 2>&1; echo $? >>{file}");
-    let program = literal(&program);
+    let program = escape_literal(&program);
     in_session(pooler, None, format!("copy (select where false) to program {program}"), SCRIPT).await?;
     let output =
         in_session(pooler, None, format!("select pg_catalog.pg_read_file('{file}')"), SCRIPT).await?;
     Ok(output.unwrap_or_default())
-}
-
-/// A text as a constant of SQL.
-pub fn literal(text: &str) -> String {
-    format!("E'{}'", text.replace('\\', r"\\").replace('\'', "''"))
 }
 
 /// Runs a quick query on any instance, if possible with the pooler's own role, whose connections no client can use up.

@@ -8,6 +8,7 @@ use k8s_openapi::jiff;
 use multigres_crds::v1alpha1::DurabilityPolicy;
 use multigres_planner::logins::{HAS_REPLAYED, STILL_REPLAYING};
 use multigres_planner::succession::{Position, Voter, lsn};
+use postgres_protocol::escape::escape_literal;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::cohort::CohortLeader;
@@ -214,7 +215,7 @@ async fn require_standbys(next: CohortLeader<'_>, policy: DurabilityPolicy) -> R
     let own = next.pooler.id.clone().unwrap_or_default();
     let members = next.rule.cohort_members.iter().filter(|id| policy.is_met_in(1) || id.cell != own.cell);
     let names: Vec<_> = members.map(|id| format!("\"{}_{}\"", id.cell, id.name)).collect();
-    let value = sql::literal(&format!("ANY 1 ({})", names.join(", ")));
+    let value = escape_literal(&format!("ANY 1 ({})", names.join(", ")));
     sql::ask(next.pooler, &format!("alter system set synchronous_standby_names = {value}")).await?;
     sql::ask(next.pooler, RELOAD).await.map(drop)
 }
