@@ -7,3 +7,17 @@
 pub mod etcd;
 #[rustfmt::skip]
 pub mod multigres;
+
+#[cfg(test)]
+mod tests {
+    /// So another release of Multigres changes one folder. The modules are public only for tests.
+    #[test]
+    fn no_other_folder_names_a_message() {
+        crate::sources::each(|name, text| {
+            // The file `topology.rs` is checked too, because it could export them.
+            for path in ["proto::", "desired::"] {
+                assert!(name.starts_with("src/topology/") || !text.contains(path), "{name} uses {path}");
+            }
+        });
+    }
+}

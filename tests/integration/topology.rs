@@ -20,8 +20,8 @@ use multigres_operator::topology::proto::multigres::{
     Id, MultiPooler, PoolerServingStatus, PoolerType, ShardKey,
 };
 use multigres_operator::topology::{
-    Access, Client, ClientCredentials, ComponentTls, Error, Etcd, Pods, Poolers, RecordWrite, Records,
-    Servers, Sql, Tenant,
+    Access, Client, ClientCredentials, ComponentTls, Error, Etcd, Mode, Pods, PoolerId, Poolers, RecordWrite,
+    Records, Roles, Servers, Sql, Tenant, Topology,
 };
 use prost::Message;
 use serde_json::json;
@@ -311,6 +311,32 @@ async fn one_reachable_endpoint_is_enough() -> anyhow::Result<()> {
         let reachable = tokio::time::timeout(GIVE_UP, Client.reachable(&access)).await?;
         assert_eq!(reachable, Truth::True, "{dead}");
     }
+    Ok(())
+}
+
+#[tokio::test]
+async fn nothing_is_called_or_known_unless_the_topology_is_online() -> anyhow::Result<()> {
+    let (listener, address) = silent();
+    listener.set_nonblocking(true)?;
+    let (cell, shard, id) = (cell(&address), shard(), PoolerId::default());
+    for topology in [Mode::Absent, Mode::Simulated].map(Topology::new) {
+        let access = topology.access(tenant("ns", "c", "1"), &cell.global_topology, None);
+        assert_eq!(topology.servers.reachable(&access).await, Truth::Unknown);
+        assert_eq!(topology.poolers.roles(&access, &shard).await, Roles::default());
+        let errors = [
+            topology.records.ensure_cell(&access, &cell).await.err(),
+            topology.sql.execute(&access, &shard, String::new()).await.err(),
+            topology.backups.mark_backups(&access, &shard).await.err(),
+            access.register_pooler(&shard, "c-9.ns.svc.localhost".to_owned()).await.err(),
+            access.remove_pooler(&shard, &id).await.err(),
+            access.reconnect_gateways(&id).await.err(),
+            access.archiver(&id).await.err(),
+        ];
+        assert!(errors.iter().all(|error| matches!(error, Some(Error::Absent))), "{errors:?}");
+        let probe = topology.consensus.until_unreachable(listener.local_addr()?);
+        assert!(tokio::time::timeout(Duration::from_millis(1500), probe).await.is_err());
+    }
+    assert!(listener.accept().is_err(), "the operator has connected");
     Ok(())
 }
 
