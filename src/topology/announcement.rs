@@ -6,9 +6,9 @@
 use futures::future::join_all;
 
 use super::proto::multigres::{PoolerType, StreamPoolerHealthRequest, StreamPoolerHealthResponse};
+use super::registered::Pooler;
 use super::roles::{ObservedPooler, cohort_leader};
 use super::sql;
-use super::term::Pooler;
 
 const HEALTH: &str = "/multipoolerservice.MultiPoolerService/StreamPoolerHealth";
 /// True if a server was a standby since its start.

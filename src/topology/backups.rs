@@ -23,8 +23,7 @@ use self::listing::Listing;
 pub use self::task::Run;
 use self::task::{Task, cause};
 use super::observe::{leader_of, observe_poolers};
-use super::proto::multigres::MultiPooler;
-use super::registered::Registered;
+use super::registered::Pooler;
 use super::rpc::BOUND;
 use super::{Access, Client, Error, prefix, sql};
 use crate::build::pgbackrest;
@@ -161,7 +160,7 @@ impl Backups for Client {
     }
 }
 
-fn backup_task(pooler: &Registered<MultiPooler>) -> Task<'_> {
+fn backup_task(pooler: &Pooler) -> Task<'_> {
     Task { pooler, name: "backup" }
 }
 

@@ -12,8 +12,9 @@ use super::proto::multigres::{
     Announcement, CohortUpdateOperation, Id, MultiPooler, PoolerAddress, SetTermPrimaryRequest,
     SetTermPrimaryResponse, ShardRule, UpdateConsensusRuleRequest, UpdateConsensusRuleResponse,
 };
-use super::registered::Registered;
+use super::registered::Pooler;
 use super::repair::REWIND;
+use super::rpc::BOUND;
 
 /// Names of the method in v0.1.0 and in later versions.
 const UPDATE_CONSENSUS_RULE: [&str; 2] = [
@@ -25,7 +26,7 @@ const UPDATE_CONSENSUS_RULE: [&str; 2] = [
 #[derive(Clone, Copy, Debug)]
 pub struct CohortLeader<'a> {
     /// The pooler of the primary.
-    pub pooler: &'a Registered<MultiPooler>,
+    pub pooler: &'a Pooler,
     /// The newest rule that the primary has written.
     pub rule: &'a ShardRule,
 }
@@ -43,7 +44,7 @@ impl CohortLeader<'_> {
     }
 
     /// Makes a pooler follow this primary. One that was a primary rewinds its instance first.
-    pub async fn lead(&self, pooler: &Registered<MultiPooler>) -> Result<(), Error> {
+    pub async fn lead(&self, pooler: &Pooler) -> Result<(), Error> {
         let request = SetTermPrimaryRequest { leader: Some(self.address()), rule: Some(self.rule.clone()) };
         let SetTermPrimaryResponse {} = pooler.peer()?.call(SET_TERM_PRIMARY, request, REWIND).await?;
         Ok(())
@@ -71,7 +72,7 @@ impl CohortLeader<'_> {
             expected_outgoing_rule: self.rule.rule_number,
         };
         let _: UpdateConsensusRuleResponse =
-            self.pooler.peer()?.call_any(&UPDATE_CONSENSUS_RULE, request).await?;
+            self.pooler.peer()?.call_any(&UPDATE_CONSENSUS_RULE, request, BOUND).await?;
         Ok(())
     }
 }

@@ -16,10 +16,11 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::cohort::CohortLeader;
 use super::proto::multigres::Id;
+use super::registered::Pooler;
 use super::roles::{ObservedPooler, cohort_leader};
 use super::rpc::BOUND;
 use super::sql;
-use super::term::{DEMOTION, POLL, Pooler, RECRUITMENT, Term, tell, voter};
+use super::term::{DEMOTION, POLL, RECRUITMENT, Term, tell, voter};
 
 /// Longest time for which a handover waits for the replay of the standbys. PostgreSQL cancels a query that holds it up
 /// after 30 s.

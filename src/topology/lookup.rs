@@ -7,8 +7,8 @@ use prost::Message;
 use super::desired::{cell_key, pooler_key};
 use super::merge::MalformedMessage;
 use super::proto::etcd::KeyValue;
-use super::proto::multigres::{Cell, MultiPooler};
-use super::registered::Registered;
+use super::proto::multigres::Cell;
+use super::registered::Pooler;
 use super::{Access, Error};
 
 /// The root of a cell that only makes the gateways connect again.
@@ -40,17 +40,17 @@ impl Access {
     }
 
     /// The tenant's poolers in a cell.
-    pub(super) async fn poolers(&self) -> Result<Vec<Registered<MultiPooler>>, Error> {
+    pub(super) async fn poolers(&self) -> Result<Vec<Pooler>, Error> {
         let records = self.list("poolers", "/Pooler").await?.into_iter();
-        Ok(records.filter_map(|record| Registered::pooler(record, self)).collect())
+        Ok(records.filter_map(|record| Pooler::of_tenant(record, self)).collect())
     }
 
     /// One of the tenant's poolers.
-    pub(super) async fn pooler(&self, id: &PoolerId) -> Result<Registered<MultiPooler>, Error> {
+    pub(super) async fn pooler(&self, id: &PoolerId) -> Result<Pooler, Error> {
         let cell = self.cell(&id.cell).await?;
         let found = cell.etcd()?.get(&pooler_key(&cell.root, &id.into())).await?;
         let pooler =
-            found.as_ref().map(decode).transpose()?.and_then(|record| Registered::pooler(record, self));
+            found.as_ref().map(decode).transpose()?.and_then(|record| Pooler::of_tenant(record, self));
         pooler.ok_or_else(|| Error::NotRegistered { what: format!("pooler {}", id.name) })
     }
 

@@ -9,8 +9,8 @@ use multigres_planner::roles::Roles;
 
 use super::cohort::CohortLeader;
 use super::poolers::LoginFailure;
-use super::proto::multigres::{MultiPooler, Status, StatusResponse};
-use super::registered::Registered;
+use super::proto::multigres::{Status, StatusResponse};
+use super::registered::Pooler;
 use super::roles::{ObservedPooler, cohort_leader, roles, vacancy};
 use super::{Access, Client, Error, announcement, poolers, sql};
 
@@ -94,7 +94,7 @@ async fn ask_further(observed: ObservedPooler, is_vacant: bool) -> ObservedPoole
 }
 
 /// Asks a pooler for its status. If it does not answer, or cannot log in to PostgreSQL, looks for the reason.
-async fn ask(pooler: Registered<MultiPooler>, lost: Option<&str>) -> ObservedPooler {
+async fn ask(pooler: Pooler, lost: Option<&str>) -> ObservedPooler {
     if lost == Some(pooler.pod()) {
         return ObservedPooler::new(pooler, None).unreachable(true);
     }

@@ -11,7 +11,7 @@ use super::proto::multigres::{
     ConsensusStatus, GetAuthCredentialsRequest, GetAuthCredentialsResponse, MultiPooler, PostgresAction,
     PostgresStatus, SetTermPrimaryRequest, SetTermPrimaryResponse, Status, StatusRequest, StatusResponse,
 };
-use super::registered::Registered;
+use super::registered::Pooler;
 use super::rpc::BOUND;
 
 /// Names of the method in v0.1.0 and in later versions.
@@ -46,7 +46,7 @@ pub enum LoginFailure {
 }
 
 /// Asks a pooler for its status. Also returns true if it knows the method only by its later name.
-pub async fn status(pooler: &Registered<MultiPooler>) -> (Result<StatusResponse, Error>, bool) {
+pub async fn status(pooler: &Pooler) -> (Result<StatusResponse, Error>, bool) {
     let ask = async |method: &'static str| pooler.peer()?.call(method, StatusRequest {}, BOUND).await;
     let answer = ask(STATUS[0]).await;
     if !answer.as_ref().is_err_and(Error::is_unimplemented) {
@@ -59,7 +59,7 @@ pub async fn status(pooler: &Registered<MultiPooler>) -> (Result<StatusResponse,
 
 /// True if a pooler refuses an unknown method, but does not get as far as refusing an empty request. In between, it
 /// only takes its main lock. So a slow PostgreSQL or a lost node does not look like this.
-pub async fn is_locked_up(pooler: &Registered<MultiPooler>) -> bool {
+pub async fn is_locked_up(pooler: &Pooler) -> bool {
     refusal(pooler, UNKNOWN, REFUSAL).await.is_err_and(|error| error.is_unimplemented())
         && refusal(pooler, SET_TERM_PRIMARY, REFUSAL).await.is_err_and(|error| error.may_be_at_work())
 }
@@ -67,7 +67,7 @@ pub async fn is_locked_up(pooler: &Registered<MultiPooler>) -> bool {
 /// Waits for long work of a pooler, unless that accepts no connection twice in a row. An open call would notice a lost node
 /// only after more than a minute, in which no election could begin.
 pub async fn unless_lost<T, E: ToString>(
-    pooler: &Registered<MultiPooler>,
+    pooler: &Pooler,
     work: impl Future<Output = Result<T, E>>,
 ) -> Result<T, String> {
     let lost = async {
@@ -86,7 +86,7 @@ pub async fn unless_lost<T, E: ToString>(
 
 /// Sends an empty request, which a pooler refuses.
 async fn refusal(
-    pooler: &Registered<MultiPooler>,
+    pooler: &Pooler,
     method: &'static str,
     bound: Duration,
 ) -> Result<SetTermPrimaryResponse, Error> {
@@ -95,17 +95,17 @@ async fn refusal(
 
 /// Determines why a pooler cannot log in to its PostgreSQL. None if it can, or if the reason is another one. The
 /// status only omits values that could not be read, and does not contain the reason.
-pub async fn login_failure(pooler: &Registered<MultiPooler>) -> Option<LoginFailure> {
+pub async fn login_failure(pooler: &Pooler) -> Option<LoginFailure> {
     let error = check_login(pooler).await.err()?;
     MESSAGES.into_iter().find(|(message, _)| error.why().contains(*message)).map(|(_, failure)| failure)
 }
 
 /// Makes a pooler connect to its PostgreSQL, as for the login of a client. The role does not exist, so the result is
 /// an error even if this works.
-pub async fn check_login(pooler: &Registered<MultiPooler>) -> Result<(), Error> {
+pub async fn check_login(pooler: &Pooler) -> Result<(), Error> {
     let database = pooler.database().to_owned();
     let role = GetAuthCredentialsRequest { database, username: "multigres-operator".to_owned() };
-    let GetAuthCredentialsResponse {} = pooler.peer()?.call_any(&CREDENTIALS, role).await?;
+    let GetAuthCredentialsResponse {} = pooler.peer()?.call_any(&CREDENTIALS, role, BOUND).await?;
     Ok(())
 }
 

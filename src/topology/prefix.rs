@@ -3,8 +3,7 @@
 //! The operator itself does not connect to buckets. PostgreSQL has the program, the identity and the network with which
 //! it archives its WAL there, so no further pod is needed, and none restarts.
 
-use super::proto::multigres::MultiPooler;
-use super::registered::Registered;
+use super::registered::Pooler;
 use super::{Error, Owner, sql};
 use crate::build::bucket_mark;
 
@@ -12,7 +11,7 @@ use crate::build::bucket_mark;
 const RESULT: &str = "/data/bucket-mark";
 
 /// Marks the prefix of a shard, unless it has a foreign mark. In that case, returns what to do.
-pub async fn mark(primary: &Registered<MultiPooler>, owner: &Owner) -> Result<Option<String>, Error> {
+pub async fn mark(primary: &Pooler, owner: &Owner) -> Result<Option<String>, Error> {
     verdict(&sql::shell(primary, &bucket_mark::for_primary(owner), RESULT).await?)
 }
 

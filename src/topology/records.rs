@@ -12,7 +12,7 @@ use super::desired::{
 use super::lookup::{decode, unreadable};
 use super::merge::{WireFields, merge};
 use super::proto::multigres::{Cell, Id, MultiPooler};
-use super::registered::Registered;
+use super::registered::Pooler;
 use super::root::ATTEMPTS;
 use super::{Access, Client, Error, poolers, readers, root};
 
@@ -190,8 +190,7 @@ impl Access {
         self.check_online()?;
         let record = pooler_record(shard, hostname);
         let unknown = || Error::NotRegistered { what: format!("the pooler of pod {}", record.pod()) };
-        let answer =
-            poolers::status(&Registered::pooler(record.clone(), self).ok_or_else(unknown)?).await.0?;
+        let answer = poolers::status(&Pooler::of_tenant(record.clone(), self).ok_or_else(unknown)?).await.0?;
         let id = answer.consensus_status.and_then(|consensus| consensus.id).ok_or_else(unknown)?;
         let cell = self.cell(&id.cell).await?;
         let (etcd, key) = (cell.etcd()?, pooler_key(&cell.root, &id));
@@ -207,7 +206,7 @@ impl Access {
     pub(super) async fn deregister(&self, id: &Id) -> Result<(), Error> {
         let (etcd, key) = (self.etcd()?, pooler_key(&self.root, id));
         let Some(found) = etcd.get(&key).await? else { return Ok(()) };
-        if Registered::pooler(decode(&found)?, self).is_none() {
+        if Pooler::of_tenant(decode(&found)?, self).is_none() {
             return Ok(());
         }
         if etcd.delete_if(&key, found.mod_revision).await? { Ok(()) } else { Err(Error::Conflict { key }) }

@@ -1,6 +1,6 @@
-//! Components as they are registered in the topology, and how to call them.
+//! Poolers as they are registered in the topology, and how to call them.
 //!
-//! Only a [`Registered`] can be called, and only this file creates one: for a pod of the tenant.
+//! Only a [`Pooler`] can be called, and only this file creates one: for a pod of the tenant.
 
 use std::net::IpAddr;
 use std::ops::Deref;
@@ -11,10 +11,10 @@ use super::rpc::GrpcPeer;
 use super::tenant::Host;
 use super::{Access, Error};
 
-/// The registration of one of the tenant's components, and what is needed to call it.
+/// The registration of one of the tenant's poolers, and what is needed to call it.
 #[derive(Clone, Debug)]
-pub struct Registered<R> {
-    record: R,
+pub struct Pooler {
+    record: MultiPooler,
     /// Address of its pod. None if that does not run.
     ip: Option<IpAddr>,
     /// None if it does not use TLS.
@@ -23,9 +23,9 @@ pub struct Registered<R> {
     pub has_own_role: bool,
 }
 
-impl Registered<MultiPooler> {
+impl Pooler {
     /// A pooler, if it belongs to the tenant.
-    pub fn pooler(record: MultiPooler, access: &Access) -> Option<Self> {
+    pub fn of_tenant(record: MultiPooler, access: &Access) -> Option<Self> {
         let Host::Own(ip) = access.tenant.host(&record.hostname) else { return None };
         Some(Self { record, ip, tls: access.components.clone(), has_own_role: false })
     }
@@ -46,25 +46,25 @@ impl Registered<MultiPooler> {
     }
 }
 
-impl<R> Deref for Registered<R> {
-    type Target = R;
+impl Deref for Pooler {
+    type Target = MultiPooler;
 
-    fn deref(&self) -> &R {
+    fn deref(&self) -> &MultiPooler {
         &self.record
     }
 }
 
 #[cfg(test)]
-impl<R> Registered<R> {
-    /// A component on this machine.
-    pub fn local(record: R) -> Self {
-        Self { record, ip: Some(super::testing::LOCALHOST), tls: None, has_own_role: false }
+impl Pooler {
+    /// A pooler on this machine.
+    pub fn local(record: MultiPooler) -> Self {
+        Self { record, ip: Some(std::net::Ipv4Addr::LOCALHOST.into()), tls: None, has_own_role: false }
     }
 }
 
 #[cfg(test)]
-impl<R> std::ops::DerefMut for Registered<R> {
-    fn deref_mut(&mut self) -> &mut R {
+impl std::ops::DerefMut for Pooler {
+    fn deref_mut(&mut self) -> &mut MultiPooler {
         &mut self.record
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::proto::multigres::{MultiPooler, RewindToSourceRequest, RewindToSourceResponse};
-use super::registered::Registered;
+use super::registered::Pooler;
 use super::{Error, sql};
 
 /// Only v0.1.0 has this method. Poolers of later versions rewind themselves.
@@ -21,7 +21,7 @@ const SWITCH_INTERVAL: Duration = Duration::from_secs(10);
 /// Makes a pooler discard the WAL that its primary does not have. PostgreSQL is stopped in the meantime, and only
 /// restarted if there is nothing to discard. Poolers of later versions, which rewind themselves, refuse the call as
 /// unimplemented.
-pub async fn rewind(pooler: &Registered<MultiPooler>, primary: &MultiPooler) -> Result<(), Error> {
+pub async fn rewind(pooler: &Pooler, primary: &MultiPooler) -> Result<(), Error> {
     let request = RewindToSourceRequest { source: Some(primary.clone()) };
     let response: RewindToSourceResponse = pooler.peer()?.call(REWIND_TO_SOURCE, request, REWIND).await?;
     if response.success {
@@ -32,7 +32,7 @@ pub async fn rewind(pooler: &Registered<MultiPooler>, primary: &MultiPooler) -> 
 
 /// Makes a primary archive its newest WAL again and again. A rewound instance needs this WAL to start, and its pooler
 /// lets it stream only after the start, for which it waits 30 seconds.
-pub async fn archive_continually(primary: &Registered<MultiPooler>) -> Infallible {
+pub async fn archive_continually(primary: &Pooler) -> Infallible {
     loop {
         sleep(SWITCH_INTERVAL).await;
         if let Err(error) =

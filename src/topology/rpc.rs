@@ -117,16 +117,7 @@ impl GrpcPeer {
     }
 
     /// Calls a method that has several names, with the first one that the server knows.
-    pub async fn call_any<Q, A>(&self, spellings: &[&'static str], request: Q) -> Result<A, Error>
-    where
-        Q: Message + Clone + 'static,
-        A: Message + Default + 'static,
-    {
-        self.call_any_within(spellings, request, BOUND).await
-    }
-
-    /// Like `call_any`, with a time limit.
-    pub async fn call_any_within<Q, A>(
+    pub async fn call_any<Q, A>(
         &self,
         spellings: &[&'static str],
         request: Q,
@@ -240,11 +231,14 @@ mod tests {
     async fn both_spellings_of_a_method_are_tried() {
         for known in SPELLINGS {
             let server = serve(Router::new().route(known, post(echo))).await;
-            let answer: Text = server.call_any(&SPELLINGS, text("hello")).await.unwrap();
+            let answer: Text = server.call_any(&SPELLINGS, text("hello"), BOUND).await.unwrap();
             assert_eq!(answer, text("hello"), "{known}");
         }
-        let error =
-            serve(Router::new()).await.call_any::<_, Text>(&SPELLINGS, text("hello")).await.unwrap_err();
+        let error = serve(Router::new())
+            .await
+            .call_any::<_, Text>(&SPELLINGS, text("hello"), BOUND)
+            .await
+            .unwrap_err();
         assert!(matches!(error, Error::Refused { code: Code::Unimplemented, .. }), "{error}");
     }
 
@@ -252,7 +246,7 @@ mod tests {
     async fn a_refused_call_is_not_repeated() {
         let refuses = post(async || refusal(Code::FailedPrecondition, ""));
         let server = serve(Router::new().route(SPELLINGS[0], refuses).route(SPELLINGS[1], post(echo))).await;
-        let error = server.call_any::<_, Text>(&SPELLINGS, text("hello")).await.unwrap_err();
+        let error = server.call_any::<_, Text>(&SPELLINGS, text("hello"), BOUND).await.unwrap_err();
         assert!(matches!(error, Error::Refused { code: Code::FailedPrecondition, .. }), "{error}");
     }
 
@@ -260,7 +254,7 @@ mod tests {
     async fn an_overloaded_server_counts_as_unreachable() {
         let overloaded = post(async || refusal(Code::Unavailable, ""));
         let server = serve(Router::new().route(SPELLINGS[0], overloaded)).await;
-        let error = server.call_any::<_, Text>(&SPELLINGS, text("hello")).await.unwrap_err();
+        let error = server.call_any::<_, Text>(&SPELLINGS, text("hello"), BOUND).await.unwrap_err();
         assert!(matches!(error, Error::Unreachable { .. }), "{error}");
     }
 
@@ -276,7 +270,7 @@ mod tests {
             [("silent", silent, true), ("refusing", refusing, false), ("nobody", nobody, false)]
         {
             let bound = Duration::from_millis(500);
-            let answer = server.call_any_within::<_, Text>(&SPELLINGS, text("hello"), bound).await;
+            let answer = server.call_any::<_, Text>(&SPELLINGS, text("hello"), bound).await;
             assert_eq!(answer.unwrap_err().may_be_at_work(), expected, "{what}");
         }
     }
@@ -297,7 +291,7 @@ mod tests {
         let output: &'static str = String::leak("a line of a program's output. ".repeat(3000));
         let refuses = post(async move || refusal(Code::Internal, output));
         let server = serve(Router::new().route(SPELLINGS[0], refuses)).await;
-        let error = server.call_any::<_, Text>(&SPELLINGS, text("hello")).await.unwrap_err();
+        let error = server.call_any::<_, Text>(&SPELLINGS, text("hello"), BOUND).await.unwrap_err();
         assert_eq!(error.why(), output);
     }
 

@@ -7,9 +7,9 @@ use multigres_planner::logins::{POOLER, SEARCH_PATH};
 use postgres_protocol::escape::escape_literal;
 
 use super::proto::multigres::{
-    ExecuteOptions, ExecuteQueryRequest, ExecuteQueryResponse, MultiPooler, PoolerType, Target,
+    ExecuteOptions, ExecuteQueryRequest, ExecuteQueryResponse, PoolerType, Target,
 };
-use super::registered::Registered;
+use super::registered::Pooler;
 use super::rpc::BOUND;
 use super::{Error, poolers};
 
@@ -40,17 +40,13 @@ const SESSION: [(&str, &str); 7] = [
 ];
 
 /// Runs statements on a primary, in one transaction. Returns the first value, if the first statement has a result.
-pub async fn execute(
-    primary: &Registered<MultiPooler>,
-    statements: String,
-    bound: Duration,
-) -> Result<Option<String>, Error> {
+pub async fn execute(primary: &Pooler, statements: String, bound: Duration) -> Result<Option<String>, Error> {
     in_session(primary, Some(Target { pooler_type: PoolerType::Primary.into() }), statements, bound).await
 }
 
 /// Runs a shell script in the container of PostgreSQL, also of a standby. Returns its output, and its exit code in the
 /// last line. Both pass through a file.
-pub async fn shell(pooler: &Registered<MultiPooler>, script: &str, file: &str) -> Result<String, Error> {
+pub async fn shell(pooler: &Pooler, script: &str, file: &str) -> Result<String, Error> {
     let program = format!("(\n{script}\n) >{file} 2>&1; echo $? >>{file}");
     let program = escape_literal(&program);
     in_session(pooler, None, format!("copy (select where false) to program {program}"), SCRIPT).await?;
@@ -60,7 +56,7 @@ pub async fn shell(pooler: &Registered<MultiPooler>, script: &str, file: &str) -
 }
 
 /// Runs a quick query on any instance, if possible with the pooler's own role, whose connections no client can use up.
-pub async fn ask(pooler: &Registered<MultiPooler>, query: &str) -> Result<String, Error> {
+pub async fn ask(pooler: &Pooler, query: &str) -> Result<String, Error> {
     if pooler.has_own_role {
         // This role has safe settings. With others, the query would take a connection away from the pooler for good.
         let options = Some(ExecuteOptions { user: POOLER.to_owned(), ..ExecuteOptions::default() });
@@ -74,13 +70,13 @@ pub async fn ask(pooler: &Registered<MultiPooler>, query: &str) -> Result<String
 }
 
 /// True if a quick query is known to say so.
-pub async fn confirms(pooler: &Registered<MultiPooler>, query: &str) -> bool {
+pub async fn confirms(pooler: &Pooler, query: &str) -> bool {
     ask(pooler, query).await.is_ok_and(|answer| answer == "t")
 }
 
 /// Runs statements as `postgres`. Without a target, the instance may have any role.
 pub async fn in_session(
-    pooler: &Registered<MultiPooler>,
+    pooler: &Pooler,
     target: Option<Target>,
     query: String,
     bound: Duration,
@@ -92,7 +88,7 @@ pub async fn in_session(
 }
 
 /// True if a standby streams from a primary. This costs its pooler much less than its status.
-pub async fn streams(standby: &Registered<MultiPooler>) -> Result<bool, Error> {
+pub async fn streams(standby: &Pooler) -> Result<bool, Error> {
     let query = "select pg_catalog.count(*) from pg_catalog.pg_stat_wal_receiver \
                  where status operator(pg_catalog.=) 'streaming'";
     Ok(ask(standby, query).await? != "0")
@@ -100,7 +96,7 @@ pub async fn streams(standby: &Registered<MultiPooler>) -> Result<bool, Error> {
 
 /// Lets a pooler open some connections while it can. A pooler reads the password of the superuser only when it starts.
 /// After a change, it has to work with its existing connections until it is restarted.
-pub async fn open_connections(pooler: &Registered<MultiPooler>) {
+pub async fn open_connections(pooler: &Pooler) {
     // A pooler would keep connections with session settings apart, and open others for its own queries.
     let query = format!("set local search_path = {SEARCH_PATH}; {PAUSE}");
     let request = ExecuteQueryRequest { query, target: None, options: None };
@@ -111,12 +107,11 @@ pub async fn open_connections(pooler: &Registered<MultiPooler>) {
 }
 
 async fn run(
-    pooler: &Registered<MultiPooler>,
+    pooler: &Pooler,
     request: ExecuteQueryRequest,
     bound: Duration,
 ) -> Result<Option<String>, Error> {
-    let response: ExecuteQueryResponse =
-        pooler.peer()?.call_any_within(&EXECUTE_QUERY, request, bound).await?;
+    let response: ExecuteQueryResponse = pooler.peer()?.call_any(&EXECUTE_QUERY, request, bound).await?;
     let row = response.result.unwrap_or_default().rows.into_iter().next();
     Ok(row.map(|row| String::from_utf8_lossy(&row.values).into_owned()))
 }

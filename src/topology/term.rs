@@ -15,10 +15,10 @@ use super::cohort::CohortLeader;
 use super::poolers::unless_lost;
 use super::proto::multigres::id::ComponentType;
 use super::proto::multigres::{
-    CoordinatorProposal, Id, MultiPooler, ProposeRequest, ProposeResponse, RecruitRequest, RecruitResponse,
-    RuleNumber, ShardRule, TermRevocation, Timestamp,
+    CoordinatorProposal, Id, ProposeRequest, ProposeResponse, RecruitRequest, RecruitResponse, RuleNumber,
+    ShardRule, TermRevocation, Timestamp,
 };
-use super::registered::Registered;
+use super::registered::Pooler;
 use super::roles::{OPERATOR, ObservedPooler};
 use super::{Error, sql};
 
@@ -43,8 +43,6 @@ const RECENT_SECONDS: i64 = 4;
 const POSITION: &str = "select pg_catalog.json_build_array(coordinator_term, leader_subterm, \
                         pg_catalog.pg_last_wal_replay_lsn()) from multigres.current_rule";
 const RELOAD: &str = "select pg_catalog.pg_reload_conf()";
-
-pub type Pooler = Registered<MultiPooler>;
 
 /// The term after that of a rule.
 #[derive(Clone)]

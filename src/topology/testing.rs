@@ -13,7 +13,7 @@ use tokio::net::TcpListener;
 use tonic::Code;
 
 use super::proto::multigres::MultiPooler;
-use super::registered::Registered;
+use super::registered::Pooler;
 use super::{Pods, Tenant};
 
 pub const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
@@ -43,7 +43,7 @@ pub fn refusal(code: Code, message: &'static str) -> impl IntoResponse {
 }
 
 /// A registered pooler whose server has only these methods.
-pub async fn serve(methods: Router) -> Registered<MultiPooler> {
+pub async fn serve(methods: Router) -> Pooler {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let methods = methods.fallback(async || refusal(Code::Unimplemented, ""));
@@ -53,7 +53,7 @@ pub async fn serve(methods: Router) -> Registered<MultiPooler> {
         port_map: [("grpc".to_owned(), i32::from(port))].into(),
         ..MultiPooler::default()
     };
-    Registered::local(record)
+    Pooler::local(record)
 }
 
 /// Pods whose names are those of their clusters and `-running`.

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use crate::topology::proto::multigres::MultiPooler;
-use crate::topology::registered::Registered;
+use crate::topology::registered::Pooler;
 use crate::topology::{Error, sql};
 
 const CONTROL: &str = concat!(include_str!("../../build/progress.sh"), include_str!("task.sh"));
@@ -29,7 +28,7 @@ pub enum Run<T> {
 
 /// A place on an instance for one script at a time.
 pub struct Task<'a> {
-    pub pooler: &'a Registered<MultiPooler>,
+    pub pooler: &'a Pooler,
     pub name: &'static str,
 }
 

@@ -5,16 +5,15 @@ use multigres_planner::succession::{MAX_LAG, Position, lsn};
 
 use crate::topology::poolers::LoginFailure;
 use crate::topology::proto::multigres::{
-    Id, MultiPooler, PoolerServingStatus, PoolerType, PostgresStatus, RuleNumber, ShardRule, Status,
-    StatusResponse,
+    Id, PoolerServingStatus, PoolerType, PostgresStatus, RuleNumber, ShardRule, Status, StatusResponse,
 };
-use crate::topology::registered::Registered;
+use crate::topology::registered::Pooler;
 
 /// A registered pooler and its answer.
 #[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct ObservedPooler {
-    pub(super) record: Registered<MultiPooler>,
+    pub(super) record: Pooler,
     pub(super) answer: Option<StatusResponse>,
     pub(super) login_failure: Option<LoginFailure>,
     pub(super) is_locked_up: bool,
@@ -28,7 +27,7 @@ pub struct ObservedPooler {
 impl ObservedPooler {
     /// Combines a registration with the answer. An answer that comes from another pooler at the same address is
     /// ignored.
-    pub fn new(record: Registered<MultiPooler>, answer: Option<StatusResponse>) -> Self {
+    pub fn new(record: Pooler, answer: Option<StatusResponse>) -> Self {
         let sender = |answer: &StatusResponse| answer.consensus_status.as_ref()?.id.clone();
         let answer = answer.filter(|answer| sender(answer) == record.id);
         Self {
@@ -85,7 +84,7 @@ impl ObservedPooler {
     }
 
     /// The registration.
-    pub fn record(&self) -> &Registered<MultiPooler> {
+    pub fn record(&self) -> &Pooler {
         &self.record
     }
 

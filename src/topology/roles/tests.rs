@@ -9,7 +9,7 @@ use super::super::proto::multigres::{
     PostgresStatus, PrimaryConnInfo, RuleNumber, ShardRule, StandbyReplicationStatus, StatusResponse,
     TermRevocation,
 };
-use super::super::registered::Registered;
+use super::super::registered::Pooler;
 use super::*;
 
 mod promises;
@@ -57,14 +57,14 @@ fn says(name: &str, leader: &str, term: i64, subterm: i64) -> ObservedPooler {
     )
 }
 
-fn record(name: &str, r#type: PoolerType) -> Registered<MultiPooler> {
+fn record(name: &str, r#type: PoolerType) -> Pooler {
     let record = MultiPooler {
         id: Some(id(name)),
         hostname: format!("pod-{name}.pool.ns.svc.cluster.local"),
         r#type: r#type.into(),
         ..MultiPooler::default()
     };
-    Registered::local(record)
+    Pooler::local(record)
 }
 
 fn silent(name: &str, r#type: PoolerType) -> ObservedPooler {
@@ -259,7 +259,7 @@ fn unreachable_poolers_are_named() {
     let seen = roles(&but(silent("b", PoolerType::Replica)), zone(), AtLeast2);
     assert_eq!(seen.unseen, ["cell zone2", "pooler pod-b"]);
     let id = Some(Id { cell: "zone-RO".to_owned(), ..id("r") });
-    let reader = ObservedPooler::new(Registered::local(MultiPooler { id, ..MultiPooler::default() }), None);
+    let reader = ObservedPooler::new(Pooler::local(MultiPooler { id, ..MultiPooler::default() }), None);
     assert_eq!(roles(&[reader], zone(), AtLeast2).unseen, zone());
 }
 
