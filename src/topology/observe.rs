@@ -71,11 +71,12 @@ pub async fn observe_without(
         }
     }
     let has_own_role = shard.pods.has(Feature::PoolerRole);
-    let poolers =
+    let mut poolers =
         join_all(registered.into_iter().map(|pooler| ask(pooler.with_own_role(has_own_role), lost))).await;
     let unknown = Box::pin(announcement::unannounced(&poolers)).await;
-    let poolers: Vec<_> =
-        poolers.into_iter().map(|observed| observed.unannounced(unknown.as_deref())).collect();
+    for observed in &mut poolers {
+        observed.is_unannounced = unknown.as_deref() == Some(observed.record().pod());
+    }
     let is_vacant = vacancy(&poolers, shard.durability_policy).is_some();
     Ok((join_all(poolers.into_iter().map(|observed| ask_further(observed, is_vacant))).await, unseen))
 }
@@ -85,31 +86,32 @@ pub async fn observe_without(
 async fn ask_further(observed: ObservedPooler, is_vacant: bool) -> ObservedPooler {
     if is_vacant && (observed.streams() || observed.is_promoted()) {
         let is_quiet = sql::confirms(observed.record(), IS_QUIET).await;
-        return observed.quiet(is_quiet);
+        return ObservedPooler { is_quiet, ..observed };
     }
     let is_locked_out = observed.record().has_own_role
         && observed.fails_to_stream()
         && sql::confirms(observed.record(), HAS_WRONG_PASSWORD).await;
-    if is_locked_out { observed.with_login_failure(Some(LoginFailure::WrongPassword)) } else { observed }
+    let login_failure = is_locked_out.then_some(LoginFailure::WrongPassword).or(observed.login_failure);
+    ObservedPooler { login_failure, ..observed }
 }
 
 /// Asks a pooler for its status. If it does not answer, or cannot log in to PostgreSQL, looks for the reason.
 async fn ask(pooler: Pooler, lost: Option<&str>) -> ObservedPooler {
     if lost == Some(pooler.pod()) {
-        return ObservedPooler::new(pooler, None).unreachable(true);
+        return ObservedPooler { is_unreachable: true, ..ObservedPooler::new(pooler, None) };
     }
     let (answer, is_of_other_version) = poolers::status(&pooler).await;
     if let Err(error) = &answer {
         tracing::debug!(%error, pod = pooler.pod(), "its status is not known");
     }
     let kept_out = |answer: &StatusResponse| answer.status.as_ref().is_some_and(Status::is_kept_out);
-    let failure =
+    let login_failure =
         if answer.as_ref().is_ok_and(kept_out) { poolers::login_failure(&pooler).await } else { None };
     let is_locked_up =
         answer.as_ref().is_err_and(Error::may_be_at_work) && poolers::is_locked_up(&pooler).await;
     let is_unreachable = answer.as_ref().is_err_and(Error::is_unsent);
-    let observed = ObservedPooler::new(pooler, answer.ok()).of_other_version(is_of_other_version);
-    observed.with_login_failure(failure).with_lockup(is_locked_up).unreachable(is_unreachable)
+    let observed = ObservedPooler::new(pooler, answer.ok());
+    ObservedPooler { login_failure, is_locked_up, is_unreachable, is_of_other_version, ..observed }
 }
 
 /// The primary among these poolers.

@@ -13,15 +13,20 @@ use crate::topology::registered::Pooler;
 #[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct ObservedPooler {
-    pub(super) record: Pooler,
-    pub(super) answer: Option<StatusResponse>,
-    pub(super) login_failure: Option<LoginFailure>,
-    pub(super) is_locked_up: bool,
-    pub(super) is_unreachable: bool,
-    pub(super) is_of_other_version: bool,
+    pub record: Pooler,
+    pub answer: Option<StatusResponse>,
+    /// The reason for which PostgreSQL opens no session.
+    pub login_failure: Option<LoginFailure>,
+    /// True if it gave no answer because it waits for its own lock.
+    pub is_locked_up: bool,
+    /// True if it gave no answer because it accepts no connection.
+    pub is_unreachable: bool,
+    /// True if it answers only to the names of a later version.
+    pub is_of_other_version: bool,
     /// True if it is known to have no stream with recent messages from a primary, and none to a synchronous standby.
-    pub(super) is_quiet: bool,
-    pub(super) is_unannounced: bool,
+    pub is_quiet: bool,
+    /// True if it is a primary of which the gateways know nothing.
+    pub is_unannounced: bool,
 }
 
 impl ObservedPooler {
@@ -40,36 +45,6 @@ impl ObservedPooler {
             is_quiet: false,
             is_unannounced: false,
         }
-    }
-
-    /// Sets the reason for which PostgreSQL opens no session.
-    pub fn with_login_failure(self, login_failure: Option<LoginFailure>) -> Self {
-        Self { login_failure, ..self }
-    }
-
-    /// Notes if it gave no answer because it waits for its own lock.
-    pub fn with_lockup(self, is_locked_up: bool) -> Self {
-        Self { is_locked_up, ..self }
-    }
-
-    /// Notes if it gave no answer because it accepts no connection.
-    pub fn unreachable(self, is_unreachable: bool) -> Self {
-        Self { is_unreachable, ..self }
-    }
-
-    /// Notes if it answers only to the names of a later version.
-    pub fn of_other_version(self, is_of_other_version: bool) -> Self {
-        Self { is_of_other_version, ..self }
-    }
-
-    /// Notes if it hears neither a primary nor a synchronous standby.
-    pub fn quiet(self, is_quiet: bool) -> Self {
-        Self { is_quiet, ..self }
-    }
-
-    /// Notes if it is the primary of which the gateways know nothing.
-    pub fn unannounced(self, primary: Option<&str>) -> Self {
-        Self { is_unannounced: primary == Some(self.record.pod()), ..self }
     }
 
     /// True if it runs as a standby and has a primary, but does not stream.

@@ -294,9 +294,13 @@ fn members_have_joined_if_they_stream_and_are_in_the_cohort() {
 fn members_show_faults_that_orchestrators_do_not_notice() {
     let cases = [
         ((|pooler| pooler) as fn(ObservedPooler) -> ObservedPooler, false, [None; 2]),
-        (|pooler| pooler.with_login_failure(Some(LoginFailure::WrongPassword)), true, [None; 2]),
         (
-            |pooler| pooler.with_login_failure(Some(LoginFailure::FullVolume)),
+            |pooler| ObservedPooler { login_failure: Some(LoginFailure::WrongPassword), ..pooler },
+            true,
+            [None; 2],
+        ),
+        (
+            |pooler| ObservedPooler { login_failure: Some(LoginFailure::FullVolume), ..pooler },
             false,
             [Some(HiddenFault::FullVolume); 2],
         ),

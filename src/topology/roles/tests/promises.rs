@@ -121,10 +121,14 @@ fn a_primary_is_lost_if_it_accepts_no_connection_and_no_election_has_begun() {
     let consensus = recruited.answer.as_mut().unwrap().consensus_status.as_mut().unwrap();
     consensus.term_revocation = Some(TermRevocation { revoked_below_term: 3, ..Default::default() });
     for (what, poolers, expected) in [
-        ("unreachable", [silent("a").unreachable(true), says("b", "a", 2, 0)], Some(("pod-a".to_owned(), 2))),
+        (
+            "unreachable",
+            [ObservedPooler { is_unreachable: true, ..silent("a") }, says("b", "a", 2, 0)],
+            Some(("pod-a".to_owned(), 2)),
+        ),
         ("busy", [silent("a"), says("b", "a", 2, 0)], None),
-        ("replaced", [silent("a").unreachable(true), says("b", "b", 3, 0)], None),
-        ("being replaced", [silent("a").unreachable(true), recruited], None),
+        ("replaced", [ObservedPooler { is_unreachable: true, ..silent("a") }, says("b", "b", 3, 0)], None),
+        ("being replaced", [ObservedPooler { is_unreachable: true, ..silent("a") }, recruited], None),
     ] {
         assert_eq!(roles(&poolers, [], AtLeast2).lost_primary, expected, "{what}");
     }

@@ -24,19 +24,19 @@ fn waiting(name: &str) -> ObservedPooler {
 }
 
 fn lost(name: &str) -> ObservedPooler {
-    silent(name, PoolerType::Primary).unreachable(true)
+    ObservedPooler { is_unreachable: true, ..silent(name, PoolerType::Primary) }
 }
 
 #[test]
 fn a_vacancy_needs_a_failed_primary_and_enough_voters() {
-    let quiet = |name| member(name).quiet(true);
+    let quiet = |name| ObservedPooler { is_quiet: true, ..member(name) };
     let voted = |name| recruited(member(name), 4, "");
     let copy = |name| recruited(member(name), 0, "");
     let down = |name| with_status(member(name), |status| status.postgres_ready = false);
     let runs_as =
         |observed, role: PostgresStatus| with_status(observed, |status| status.postgres_status = role.into());
     let demoted = runs_as(voted("a"), PostgresStatus::Standby);
-    let unknown = member("a").unannounced(Some(member("a").record().pod()));
+    let unknown = ObservedPooler { is_unannounced: true, ..member("a") };
     let busy = silent("a", PoolerType::Primary);
     for (case, poolers, expected) in [
         ("healthy", vec![member("a"), member("b"), member("c")], None),
@@ -54,7 +54,11 @@ fn a_vacancy_needs_a_failed_primary_and_enough_voters() {
         ("a voter is lost", vec![lost("a"), waiting("b"), lost("c")], None),
         ("a voter is down", vec![lost("a"), waiting("b"), down("c")], None),
         ("one is outside the cohort", vec![lost("a"), waiting("b"), waiting("d")], None),
-        ("another version", vec![lost("a"), waiting("b"), waiting("c").of_other_version(true)], None),
+        (
+            "another version",
+            vec![lost("a"), waiting("b"), ObservedPooler { is_of_other_version: true, ..waiting("c") }],
+            None,
+        ),
         ("only fresh copies", vec![lost("a"), copy("b"), copy("c")], None),
         ("being promoted", vec![lost("a"), voted("b"), runs_as(voted("c"), PostgresStatus::Promoting)], None),
         ("half promoted", vec![lost("a"), voted("b"), runs_as(voted("c"), PostgresStatus::Primary)], None),
