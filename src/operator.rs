@@ -27,7 +27,7 @@ use crate::logging::LogArgs;
 use crate::metrics::Metrics;
 use crate::observe::{Classes, ClusterIndex, Scope};
 use crate::server::{Gate, Readiness, Server, ServerArgs, Services, duration};
-use crate::topology::{self, Topology};
+use crate::topology::{Mode, Topology};
 use crate::{api_error, install, signal};
 
 /// Interval of attempts to read the operator's own identity.
@@ -108,10 +108,10 @@ enum TopologyClient {
 }
 
 impl TopologyClient {
-    fn connect(self) -> Arc<dyn Topology> {
+    fn connect(self) -> Topology {
         match self {
-            Self::Multigres => Arc::new(topology::Client),
-            Self::Absent => Arc::new(topology::Absent),
+            Self::Multigres => Topology::new(Mode::Online),
+            Self::Absent => Topology::new(Mode::Absent),
         }
     }
 }

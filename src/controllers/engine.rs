@@ -64,7 +64,7 @@ pub struct Dependencies {
     /// Open while this replica leads.
     pub fence: Fence,
     pub environment: Environment,
-    pub topology: Arc<dyn Topology>,
+    pub topology: Topology,
     pub server_clock: ServerClock,
     pub metrics: Arc<Metrics>,
     pub cluster_index: Arc<ClusterIndex>,

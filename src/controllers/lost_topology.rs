@@ -12,7 +12,6 @@ use crate::build::pooler_host;
 use crate::events::EventReason;
 use crate::memory::PerObject;
 use crate::status::Trouble;
-use crate::topology::desired::pooler_record;
 
 /// The times at which cells found their topology empty, until their statuses have them.
 pub type LostAt = PerObject<String>;
@@ -31,9 +30,7 @@ pub async fn register_poolers(shard: &MultiShard, cx: &Context, pods: &[String])
     let (global, mut result) = (topology::of_shard(shard, cx).await?, Ok(()));
     for pod in pods {
         let hostname = pooler_host(pod, shard.namespace_str(), &cx.environment);
-        match topology::written(
-            cx.topology.register_pooler(&global, pooler_record(&shard.spec, hostname)).await,
-        ) {
+        match topology::written(global.register_pooler(&shard.spec, hostname).await) {
             Ok(true) => {
                 let note =
                     format!("The topology had lost the pooler of pod {pod}, which is registered again");

@@ -74,7 +74,7 @@ impl Child for MultiShard {
     }
 
     async fn remove_record(&self, cx: &child::Context, global: &Access) -> Result<(), Error> {
-        cx.topology.remove_database(global, &self.spec).await
+        global.remove_database(&self.spec).await
     }
 
     async fn release_source(&self, cx: &Context, waited: Duration) -> bool {
@@ -83,7 +83,7 @@ impl Child for MultiShard {
 
     async fn ensure_record(&self, cx: &child::Context) -> Result<RecordWrite, Trouble> {
         let global = topology::access(cx, self, &self.spec.global_topology).await?;
-        topology::written(cx.topology.ensure_database(&global, &self.spec).await)
+        topology::written(global.ensure_database(&self.spec).await)
     }
 }
 

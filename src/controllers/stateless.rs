@@ -143,7 +143,7 @@ impl Child for MultiCell {
         if let Some(pod) = registered_in(self, cx, global).await {
             return Err(Error::InUse { pod, cell: self.spec.cell.clone() });
         }
-        cx.topology.remove_cell(global, &self.spec).await
+        cx.topology.records.remove_cell(global, &self.spec).await
     }
 
     /// A gateway exits if it cannot register.
@@ -161,7 +161,7 @@ impl Child for MultiCell {
             }
         }
         let global = topology::access(cx, self, &self.spec.global_topology).await?;
-        topology::written(cx.topology.ensure_cell(&global, &self.spec).await)
+        topology::written(cx.topology.records.ensure_cell(&global, &self.spec).await)
     }
 
     fn status_from(&self, survey: &Survey, findings: CellFindings, parts: StatusParts) -> Self::Status {
@@ -189,7 +189,7 @@ pub async fn registered_in(cell: &MultiCell, cx: &Context, global: &Access) -> O
     for shard in shards_of(cell, cx) {
         // The topology lists the poolers even if the credentials to ask them are missing.
         let access = topology::of_shard(&shard, cx).await.unwrap_or_else(|_| global.clone());
-        let roles = cx.topology.roles(&access, &shard.spec).await;
+        let roles = cx.topology.poolers.roles(&access, &shard.spec).await;
         let found = roles.members.into_iter().find(|(_, member)| member.id.cell == cell.spec.cell);
         if let Some((pod, _)) = found {
             return Some(pod);

@@ -128,7 +128,7 @@ async fn execute_step(server: &TopoServer, cx: &Context, seen: &EtcdObservation)
     let (reason, note) = match (&step.action, uid) {
         (MemberAction::Change(change), _) => {
             let etcd = access(cx, server, namespace).await?;
-            topology::written(cx.topology.change_members(&etcd, change).await)?;
+            topology::written(etcd.change_members(change).await)?;
             match change {
                 MemberChange::Remove(id) => {
                     let surplus = seen.surplus_ordinal(server, pod);

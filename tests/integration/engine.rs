@@ -21,7 +21,8 @@ use multigres_operator::metrics::Metrics;
 use multigres_operator::observe::{ClusterIndex, Scope};
 use multigres_operator::server::Readiness;
 use multigres_operator::topology::{
-    Access, BackupOrder, Error, PoolerId, PoolerState, Role, Roles, Run, StoredBackup, Topology,
+    Access, BackupOrder, Backups, Error, EtcdState, Mode, PoolerId, PoolerState, Poolers, Role, Roles, Run,
+    Servers, StoredBackup, Topology,
 };
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -38,11 +39,18 @@ pub struct Joined {
 }
 
 #[async_trait]
-impl Topology for Joined {
+impl Servers for Joined {
     async fn reachable(&self, _: &Access) -> Truth {
         Truth::True
     }
 
+    async fn etcd(&self, _: &Access) -> Result<EtcdState, Error> {
+        Err(Error::Absent)
+    }
+}
+
+#[async_trait]
+impl Poolers for Joined {
     async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
         let pods: Api<Pod> = Api::namespaced(self.client.clone(), &self.namespace);
         let pods =
@@ -70,6 +78,13 @@ impl Topology for Joined {
             ..Roles::default()
         }
     }
+}
+
+#[async_trait]
+impl Backups for Joined {
+    async fn mark_backups(&self, _: &Access, _: &MultiShardSpec) -> Result<Option<String>, Error> {
+        Err(Error::Absent)
+    }
 
     async fn begin_backup(&self, _: &Access, _: &MultiShardSpec, _: &BackupOrder) -> Result<(), Error> {
         Ok(())
@@ -78,6 +93,13 @@ impl Topology for Joined {
     async fn look_at_backup(&self, _: &Access, _: &BackupOrder) -> Result<Run<StoredBackup>, Error> {
         let (id, ended) = ("20260101-020000F".to_owned(), Timestamp::now());
         Ok(Run::Done(StoredBackup { id, ended, complete: true, ..StoredBackup::default() }))
+    }
+}
+
+impl From<Joined> for Topology {
+    fn from(fake: Joined) -> Self {
+        let fake = Arc::new(fake);
+        Self { servers: fake.clone(), poolers: fake.clone(), backups: fake, ..Self::new(Mode::Simulated) }
     }
 }
 
@@ -103,7 +125,7 @@ pub async fn run_engine(
         watches: clients.watches()?,
         fence: election.fence(),
         environment: Environment::default(),
-        topology: Arc::new(topology),
+        topology: topology.into(),
         server_clock: clients.server_clock(),
         metrics: Arc::new(Metrics::new()),
         cluster_index: Arc::new(ClusterIndex::default()),

@@ -134,7 +134,7 @@ async fn release_roots<K: Child>(child: &K, cx: &Context) -> Result<(), Trouble>
     for (index, root) in child.roots().iter().enumerate() {
         let released = async {
             let access = topology::access(cx, child, root).await?;
-            topology::written(cx.topology.release_root(&access).await)
+            topology::written(access.release_root().await)
         };
         match released.await {
             Err(trouble) if index > 0 => {

@@ -74,7 +74,8 @@ async fn claim_root<K: Child>(
         return Ok(());
     }
     let access = topology::access(cx, child, root).await?;
-    let result = if marks { cx.topology.claim_root(&access) } else { cx.topology.check_root(&access) };
+    let result =
+        if marks { cx.topology.records.claim_root(&access) } else { cx.topology.records.check_root(&access) };
     topology::written(result.await)
 }
 

@@ -26,11 +26,11 @@ pub async fn access(
     // Without a client certificate, the components use plain text, even if a CA is configured. So the operator does
     // too.
     let Some(client) = tls.and_then(|tls| tls.client_cert_secret_ref.as_ref()) else {
-        return Ok(Access::new(tenant, topology, None));
+        return Ok(cx.topology.access(tenant, topology, None));
     };
     let authority = tls.and_then(|tls| tls.ca_secret_ref.as_ref());
     let credentials = credentials(cx, object, authority, client).await?;
-    Ok(Access::new(tenant, topology, Some(credentials)))
+    Ok(cx.topology.access(tenant, topology, Some(credentials)))
 }
 
 /// Access to the topology of a shard, and to its poolers and orchestrators.
@@ -74,7 +74,8 @@ pub async fn observe_external<K: InCluster>(
     let Ok(access) = access(cx, object, topology).await else {
         return (Truth::False, None);
     };
-    let (reachable, state) = tokio::join!(cx.topology.reachable(&access), cx.topology.etcd(&access));
+    let (reachable, state) =
+        tokio::join!(cx.topology.servers.reachable(&access), cx.topology.servers.etcd(&access));
     if reachable == Truth::False {
         forget_credentials(cx, object);
     }
@@ -138,7 +139,7 @@ pub async fn execute(
     statements: String,
 ) -> Result<Option<String>, Trouble> {
     let access = of_shard(shard, cx).await?;
-    match cx.topology.execute(&access, &shard.spec, statements).await {
+    match cx.topology.sql.execute(&access, &shard.spec, statements).await {
         Err(Error::Refused { why, .. }) => {
             Err(Trouble::passing(Reason::RolesRefused, format!("PostgreSQL refuses: {why}")))
         }

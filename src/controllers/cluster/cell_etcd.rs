@@ -44,5 +44,5 @@ pub async fn prepare(cluster: &MultigresCluster, cx: &Context, cell: &str) -> Re
     let address =
         address::of_etcd(&names::Etcd::of(&cluster.name_any(), Some(cell)), cluster.namespace_str());
     let global = topology::access(cx, cluster, &resolve::global_topology(cluster)).await?;
-    topology::written(cx.topology.forget_etcd(&global, &address).await)
+    topology::written(global.forget_etcd(&address).await)
 }

@@ -182,7 +182,7 @@ async fn look(cluster: &MultigresCluster, cx: &Context, tenants: &Tenants) -> Re
 
 async fn registered(cluster: &MultigresCluster, cx: &Context) -> Result<BTreeSet<String>, Trouble> {
     let global = topology::access(cx, cluster, &resolve::global_topology(cluster)).await?;
-    topology::written(cx.topology.registered_databases(&global).await)
+    topology::written(global.registered_databases().await)
 }
 
 async fn forget(
@@ -191,7 +191,7 @@ async fn forget(
     databases: &BTreeSet<String>,
 ) -> Result<(), Trouble> {
     let global = topology::access(cx, cluster, &resolve::global_topology(cluster)).await?;
-    topology::written(cx.topology.forget_databases(&global, databases).await)
+    topology::written(global.forget_databases(databases).await)
 }
 
 async fn clean_up(cluster: &MultigresCluster, cx: &Context, tenants: &Tenants) -> Result<(), Trouble> {

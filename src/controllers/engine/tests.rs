@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use self::server::Server;
 use super::*;
-use crate::topology::Absent;
+use crate::topology::Mode;
 
 mod broken;
 mod certificates;
@@ -39,13 +39,13 @@ fn cluster(name: &str) -> Value {
     cluster
 }
 
-fn dependencies(client: Client, topology: impl Topology) -> Dependencies {
+fn dependencies(client: Client, topology: impl Into<Topology>) -> Dependencies {
     Dependencies {
         client: client.clone(),
         watches: client,
         fence: Fence::for_tests().0,
         environment: Environment::default(),
-        topology: Arc::new(topology),
+        topology: topology.into(),
         server_clock: ServerClock::default(),
         metrics: Arc::new(Metrics::new()),
         cluster_index: Arc::default(),
@@ -74,7 +74,7 @@ async fn run_engine(engine: Engine, observed: impl Future<Output = ()>) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_is_remembered_of_deleted_clusters() {
     let server = Server::default();
-    let dependencies = dependencies(server.client(), Absent);
+    let dependencies = dependencies(server.client(), Topology::new(Mode::Absent));
     let metrics = dependencies.metrics.clone();
     let engine = Engine::new(&Scope::All, dependencies);
     let caches = engine.caches();

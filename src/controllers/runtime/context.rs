@@ -48,7 +48,7 @@ pub struct Context {
     /// Identity of the Kubernetes cluster, once it was needed.
     pub kubernetes: OnceCell<String>,
     /// The running components of Multigres.
-    pub topology: Arc<dyn Topology>,
+    pub topology: Topology,
     /// The clock.
     pub clock: Clock,
     /// The clock of the API server.

@@ -23,7 +23,7 @@ use crate::events::EventReason;
 use crate::metrics::RepairKind;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
-use crate::topology::{Access, HandoverOrder, Id};
+use crate::topology::{Access, HandoverOrder, PoolerId};
 
 /// Time for which a handover still waits for its checkpoint once the pod of the primary terminates.
 const HURRIED_CHECKPOINT: Duration = Duration::from_secs(8);
@@ -179,7 +179,7 @@ impl Actor<'_> {
         let clients = routes::PrimaryService(shard.clone(), cx.clone());
         cx.memory.tasks.spawn(async move {
             let routes::PrimaryService(shard, cx) = &clients;
-            let result = cx.topology.hand_over(&global, &shard.spec, &order, Box::pin(hurry), &clients).await;
+            let result = global.hand_over(&shard.spec, &order, Box::pin(hurry), &clients).await;
             drop(running);
             if let Err(why) = result {
                 let note = format!("Pod {} could not hand over to {}: {why}", order.from, order.to);
@@ -199,9 +199,9 @@ impl Actor<'_> {
         let Self { shard, cx, .. } = *self;
         let (global, id) = self.pooler(pod).await?;
         let Some(running) = Running::begin(shard, cx, Task::Repair(pod.to_owned())) else { return Ok(()) };
-        let (topology, spec, pod) = (cx.topology.clone(), shard.spec.clone(), pod.to_owned());
+        let (spec, pod) = (shard.spec.clone(), pod.to_owned());
         cx.memory.tasks.spawn(async move {
-            if let Err(error) = topology.point_standby(&global, &spec, &id).await {
+            if let Err(error) = global.point_standby(&spec, &id).await {
                 tracing::warn!(%error, pod, "a standby was not told about its primary");
             }
             drop(running);
@@ -219,7 +219,7 @@ impl Actor<'_> {
         let (shard, about, pod) = (shard.clone(), shard.object_ref(&()), pod.to_owned());
         tracing::info!(pod, "the instance does not follow the primary; rewinding it");
         tasks.spawn(async move {
-            let result = cx.topology.rewind_pooler(&global, &shard.spec, &id).await;
+            let result = global.rewind_pooler(&shard.spec, &id).await;
             let is_supported = !result.as_ref().is_err_and(crate::topology::Error::is_unimplemented);
             cx.memory.with(&shard, |known| known.planner.note_rewind(&uid, is_supported, cx.clock.moment()));
             drop(running);
@@ -279,14 +279,14 @@ impl Actor<'_> {
         match departure {
             Departure::Gone(pod) => {
                 let (global, id) = self.pooler(pod).await?;
-                let removed = self.cx.topology.remove_pooler(&global, &self.shard.spec, &id).await;
+                let removed = global.remove_pooler(&self.shard.spec, &id).await;
                 removed.map_err(|error| topology::trouble(&error))?;
                 let note = format!("The pooler of pod {pod} was removed from the topology");
                 self.tell(pod, EventReason::PoolerRemoved, note).await;
             }
             Departure::Former(id) => {
                 let global = topology::of_shard(self.shard, self.cx).await?;
-                let removed = self.cx.topology.remove_pooler(&global, &self.shard.spec, &id.into()).await;
+                let removed = global.remove_pooler(&self.shard.spec, id).await;
                 removed.map_err(|error| topology::trouble(&error))?;
             }
             Departure::Ended(pod) => {
@@ -302,12 +302,12 @@ impl Actor<'_> {
     /// Removes the pooler of a pod from the cohort, so that the primary no longer counts its copies.
     async fn leave_cohort(&self, pod: &str) -> Result<(), Trouble> {
         let (global, id) = self.pooler(pod).await?;
-        let removed = self.cx.topology.remove_from_cohort(&global, &self.shard.spec, &id).await;
+        let removed = global.remove_from_cohort(&self.shard.spec, &id).await;
         removed.map_err(|error| topology::trouble(&error))
     }
 
     /// Access to the topology, and the id of the pooler of a pod.
-    async fn pooler(&self, pod: &str) -> Result<(Access, Id), Trouble> {
+    async fn pooler(&self, pod: &str) -> Result<(Access, PoolerId), Trouble> {
         Ok((topology::of_shard(self.shard, self.cx).await?, backups::pooler(&self.state.roles, pod)))
     }
 

@@ -32,7 +32,7 @@ use super::Context;
 use crate::controllers::child::topology;
 use crate::status::ConditionState;
 use crate::status::backups::BACKED_UP;
-use crate::topology::{Access, Expiry, Id, Roles};
+use crate::topology::{Access, Expiry, PoolerId, Roles};
 
 pub use self::archive::check as check_archive;
 pub use self::mark::{foreign_prefix, stranger};
@@ -163,8 +163,8 @@ fn surplus(shard: &MultiShard, cx: &Context, found: &Found) -> Option<Expiry> {
 }
 
 /// The id of the pooler of a pod.
-pub fn pooler(roles: &Roles, pod: &str) -> Id {
-    roles.members.get(pod).map(|member| Id::from(&member.id)).unwrap_or_default()
+pub fn pooler(roles: &Roles, pod: &str) -> PoolerId {
+    roles.members.get(pod).map(|member| member.id.clone()).unwrap_or_default()
 }
 
 /// Access to the topology of a shard.

@@ -13,7 +13,7 @@ use crate::controllers::child::topology;
 use crate::events::EventReason;
 use crate::metrics::ShardFacts;
 use crate::status::Trouble;
-use crate::topology::{ElectionOrder, Id};
+use crate::topology::ElectionOrder;
 
 /// Holds an election in the background. Without a vacancy, that of the half-promoted pod `to` is repeated.
 pub async fn elect(
@@ -28,14 +28,14 @@ pub async fn elect(
     let Some(running) = running.flatten() else { return Ok(()) };
     let order = ElectionOrder { vacancy: vacancy.cloned(), to: to.to_owned(), at: cx.clock.now().0 };
     let former = vacancy.and_then(|vacancy| roles.members.get(&vacancy.primary));
-    let lost = former.filter(|former| former.is_lost).map(|former| Id::from(&former.id));
+    let lost = former.filter(|former| former.is_lost).map(|former| former.id.clone());
     let clients = PrimaryService(shard.clone(), cx.clone());
     cx.memory.tasks.spawn(async move {
         let PrimaryService(shard, cx) = &clients;
-        let result = cx.topology.elect(&global, &shard.spec, &order, &clients).await;
+        let result = cx.topology.consensus.elect(&global, &shard.spec, &order, &clients).await;
         // This ends the statements that wait for the lost primary. After a failure, the next pass does it.
         if let (Ok(Some(_)), Some(lost)) = (&result, lost) {
-            drop(cx.topology.reconnect_gateways(&global, &lost).await);
+            drop(global.reconnect_gateways(&lost).await);
         }
         drop(running);
         if let Err(why) = result {

@@ -75,7 +75,7 @@ pub async fn announce(shard: &MultiShard, cx: &Context, roles: &Roles) {
     let due = cx.memory.with(shard, |known| known.lost.due(roles, address));
     for pod in due.iter().filter(|_| !shard.spec.paused) {
         let Ok(global) = topology::of_shard(shard, cx).await else { return };
-        match cx.topology.reconnect_gateways(&global, &(&roles.members[pod].id).into()).await {
+        match global.reconnect_gateways(&roles.members[pod].id).await {
             Ok(()) => cx.memory.with(shard, |known| known.lost.note(pod, roles.members[pod].is_lost)),
             Err(error) => tracing::warn!(%error, pod, "the gateways were not told to connect again"),
         }

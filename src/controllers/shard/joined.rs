@@ -14,7 +14,7 @@ use super::backups::pooler;
 use crate::build::pooler_role::MARK;
 use crate::controllers::child::topology;
 use crate::events::EventReason;
-use crate::topology::Id;
+use crate::topology::PoolerId;
 
 const FACTS: &str = include_str!("joined.sql");
 const CLEAR_NOTICE: &str = "copy (select where false) to '/data/rewound/notice'";
@@ -58,13 +58,13 @@ pub async fn inspect(shard: &MultiShard, cx: &Context, state: &ShardState) {
     }
 }
 
-async fn read(shard: &MultiShard, cx: &Context, pod: &str, id: &Id) -> Option<Facts> {
+async fn read(shard: &MultiShard, cx: &Context, pod: &str, id: &PoolerId) -> Option<Facts> {
     let global = topology::of_shard(shard, cx).await.ok()?;
-    let answer = cx.topology.query(&global, id, format!("{FACTS};\n{MARK}")).await;
+    let answer = cx.topology.sql.query(&global, id, format!("{FACTS};\n{MARK}")).await;
     let answer = answer.inspect_err(|error| tracing::debug!(%error, pod, "its volume is not known"));
     let facts: Facts = serde_json::from_str(&answer.ok()??).ok()?;
     if !facts.discarded.is_empty() {
-        cx.topology.query(&global, id, CLEAR_NOTICE.to_owned()).await.ok()?;
+        cx.topology.sql.query(&global, id, CLEAR_NOTICE.to_owned()).await.ok()?;
         let note = format!("A rewind of pod {pod} discarded its WAL {}", facts.discarded.trim_end());
         cx.events.once(&shard.object_ref(&()), EventReason::WalDiscarded, note).await;
     }

@@ -112,7 +112,7 @@ fn handovers(MultiShard { spec, status, .. }: &MultiShard, is_under_way: bool) -
 
 async fn roles(shard: &MultiShard, cx: &Context) -> Roles {
     let roles = match topology::of_shard(shard, cx).await {
-        Ok(global) => cx.topology.roles(&global, &shard.spec).await,
+        Ok(global) => cx.topology.poolers.roles(&global, &shard.spec).await,
         Err(trouble) => return Roles { unseen: vec![trouble.message], ..Roles::default() },
     };
     if !roles.unseen.is_empty() {

@@ -58,7 +58,7 @@ fn probe(cx: &Context, shard: &MultiShard, pod: &str) {
     let (topology, waker, object) =
         (cx.topology.clone(), cx.stores.shards.waker.clone(), ObjectRef::from_obj(shard));
     let watch = async move {
-        topology.until_unreachable(address).await;
+        topology.consensus.until_unreachable(address).await;
         waker.wake(object);
     };
     cx.memory.with(shard, |known| {

@@ -129,7 +129,7 @@ async fn end_stray_sessions(shard: &MultiShard, cx: &Context, roles: &Roles) {
         if let Some(age) = cx.clock.moment().since(left).checked_sub(PROPAGATION)
             && let Some(member) = roles.members.get(&pod).filter(|member| member.streaming)
             && let Ok(global) = topology::of_shard(shard, cx).await
-            && cx.topology.end_sessions(&global, &(&member.id).into(), age).await.is_ok()
+            && global.end_sessions(&member.id, age).await.is_ok()
         {
             cx.memory.with(shard, |known| known.left.remove(&pod));
         }

@@ -33,7 +33,7 @@ pub async fn replace(orch: &MultiOrch, cx: &Context) -> Result<(), Trouble> {
     let desired = orch.status.as_ref().map_or(0, |status| status.desired_replicas);
     let Some(pod) = next(&pods, desired, now) else { return Ok(()) };
     let global = topology::access(cx, orch, &spec.global_topology).await?;
-    if cx.topology.reachable(&global).await != Truth::True {
+    if cx.topology.servers.reachable(&global).await != Truth::True {
         return Ok(());
     }
     let (name, uid) = (pod.name_any(), pod.uid().unwrap_or_default());

@@ -140,7 +140,7 @@ async fn etcd_state(cx: &Context, server: &TopoServer, namespace: &str) -> Optio
     let etcd = etcd
         .inspect_err(|trouble| tracing::debug!(trouble.message, "cannot check the members of etcd"))
         .ok()?;
-    let answer = cx.topology.etcd(&etcd).await;
+    let answer = cx.topology.servers.etcd(&etcd).await;
     answer.inspect_err(|error| tracing::debug!(%error, "the members of etcd are not known")).ok()
 }
 

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use super::server::Server;
 use super::{cluster, dependencies, eventually, run_engine};
 use crate::controllers::engine::*;
-use crate::topology::{Absent, Access, Roles};
+use crate::topology::{Access, Error, EtcdState, Mode, Poolers, Roles, Servers};
 
 const MINUTE: Duration = Duration::from_mins(1);
 
@@ -34,15 +34,29 @@ impl Silent {
 }
 
 #[async_trait]
-impl Topology for Silent {
+impl Servers for Silent {
     async fn reachable(&self, topology: &Access) -> Truth {
         Self::wait(topology).await;
         Truth::False
     }
 
+    async fn etcd(&self, _: &Access) -> Result<EtcdState, Error> {
+        Err(Error::Absent)
+    }
+}
+
+#[async_trait]
+impl Poolers for Silent {
     async fn roles(&self, global: &Access, _: &MultiShardSpec) -> Roles {
         Self::wait(global).await;
         Roles::default()
+    }
+}
+
+impl From<Silent> for Topology {
+    fn from(fake: Silent) -> Self {
+        let fake = Arc::new(fake);
+        Self { servers: fake.clone(), poolers: fake, ..Self::new(Mode::Simulated) }
     }
 }
 
@@ -84,7 +98,7 @@ async fn a_missing_secret_is_read_rarely_and_found_soon() {
         let shard = server.get("multishards", "shop", &shard).unwrap_or_default();
         shard["status"].to_string().contains("Secret client does not exist")
     };
-    let engine = Engine::new(&Scope::All, dependencies(server.client(), Absent));
+    let engine = Engine::new(&Scope::All, dependencies(server.client(), Topology::new(Mode::Absent)));
     let observed = async {
         eventually("the shard reports it", is_missing).await;
         sleep(MINUTE).await;

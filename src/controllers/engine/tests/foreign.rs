@@ -11,7 +11,9 @@ use serde_json::json;
 use super::server::Server;
 use super::{cluster, dependencies, eventually, run_engine};
 use crate::controllers::engine::*;
-use crate::topology::{Access, Error, RecordWrite, Roles};
+use crate::topology::{
+    Access, BackupOrder, Backups, Error, Mode, Poolers, RecordWrite, Records, Roles, Run, StoredBackup,
+};
 
 /// A topology whose root is foreign until it is handed over.
 #[derive(Clone, Default)]
@@ -21,7 +23,7 @@ struct Root {
 }
 
 #[async_trait]
-impl Topology for Root {
+impl Records for Root {
     async fn check_root(&self, access: &Access) -> Result<(), Error> {
         if self.is_handed_over.load(SeqCst) {
             return Ok(());
@@ -37,6 +39,17 @@ impl Topology for Root {
     async fn ensure_cell(&self, _: &Access, _: &MultiCellSpec) -> Result<RecordWrite, Error> {
         self.records.fetch_add(1, SeqCst);
         Ok(RecordWrite::Unchanged)
+    }
+
+    async fn remove_cell(&self, _: &Access, _: &MultiCellSpec) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+}
+
+impl From<Root> for Topology {
+    fn from(fake: Root) -> Self {
+        let fake = Arc::new(fake);
+        Self { records: fake, ..Self::new(Mode::Simulated) }
     }
 }
 
@@ -83,14 +96,32 @@ async fn a_cluster_starts_nothing_in_a_foreign_root() {
 struct ForeignPrefix;
 
 #[async_trait]
-impl Topology for ForeignPrefix {
+impl Poolers for ForeignPrefix {
     async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
         let primary = Some("primary".to_owned());
         Roles { primary, serving_writes: Truth::True, initialized: Truth::True, ..Roles::default() }
     }
+}
 
+#[async_trait]
+impl Backups for ForeignPrefix {
     async fn mark_backups(&self, _: &Access, _: &MultiShardSpec) -> Result<Option<String>, Error> {
         Ok(Some("it is marked".to_owned()))
+    }
+
+    async fn begin_backup(&self, _: &Access, _: &MultiShardSpec, _: &BackupOrder) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    async fn look_at_backup(&self, _: &Access, _: &BackupOrder) -> Result<Run<StoredBackup>, Error> {
+        Err(Error::Absent)
+    }
+}
+
+impl From<ForeignPrefix> for Topology {
+    fn from(fake: ForeignPrefix) -> Self {
+        let fake = Arc::new(fake);
+        Self { poolers: fake.clone(), backups: fake, ..Self::new(Mode::Simulated) }
     }
 }
 

@@ -18,7 +18,9 @@ use super::super::*;
 use super::repairs::create_instances;
 use super::server::Server;
 use super::{cluster, dependencies, run_engine};
-use crate::topology::{Access, DirectClients, ElectionOrder, Error, Id, Role, Roles};
+use crate::topology::{
+    Access, Consensus, DirectClients, ElectionOrder, Error, Mode, PoolerId, Poolers, Role, Roles, Sql,
+};
 
 /// Time for several passes.
 const SETTLING: Duration = Duration::from_secs(40);
@@ -65,13 +67,16 @@ impl State {
 }
 
 #[async_trait]
-impl Topology for Instances {
+impl Poolers for Instances {
     async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
         let mut state = self.state.lock();
         state.passes += 1;
         state.roles.clone()
     }
+}
 
+#[async_trait]
+impl Consensus for Instances {
     async fn elect(
         &self,
         _: &Access,
@@ -93,16 +98,10 @@ impl Topology for Instances {
     async fn until_unreachable(&self, _: SocketAddr) {
         self.unreachable.notified().await;
     }
+}
 
-    async fn query(&self, _: &Access, pooler: &Id, statements: String) -> Result<Option<String>, Error> {
-        let (mut state, is_last) = (self.state.lock(), pooler.name.ends_with("-2"));
-        if is_last && statements.ends_with("to '/data/rewound/notice'") {
-            state.notice = "";
-        }
-        let discarded = if is_last { state.notice } else { "" };
-        Ok(Some(json!({"discarded": discarded, "has_role": true, "uses_role": true}).to_string()))
-    }
-
+#[async_trait]
+impl Sql for Instances {
     async fn execute(
         &self,
         _: &Access,
@@ -115,6 +114,27 @@ impl Topology for Instances {
         }
         let is_read = statements.starts_with("select rolpassword");
         Ok(Some(if is_read { state.verifier.clone() } else { "[]".to_owned() }))
+    }
+
+    async fn query(
+        &self,
+        _: &Access,
+        pooler: &PoolerId,
+        statements: String,
+    ) -> Result<Option<String>, Error> {
+        let (mut state, is_last) = (self.state.lock(), pooler.name.ends_with("-2"));
+        if is_last && statements.ends_with("to '/data/rewound/notice'") {
+            state.notice = "";
+        }
+        let discarded = if is_last { state.notice } else { "" };
+        Ok(Some(json!({"discarded": discarded, "has_role": true, "uses_role": true}).to_string()))
+    }
+}
+
+impl From<Instances> for Topology {
+    fn from(fake: Instances) -> Self {
+        let fake = Arc::new(fake);
+        Self { poolers: fake.clone(), consensus: fake.clone(), sql: fake, ..Self::new(Mode::Simulated) }
     }
 }
 

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::server::Server;
 use super::{dependencies, eventually, run_engine};
 use crate::controllers::engine::*;
-use crate::topology::{Access, Error, PoolerState, Roles};
+use crate::topology::{Access, Error, Mode, PoolerId, PoolerState, Poolers, Roles, Sql};
 
 const NAMESPACE: &str = "multigres";
 const ROLE: &str = "app";
@@ -35,13 +35,16 @@ impl Primaries {
 }
 
 #[async_trait]
-impl Topology for Primaries {
+impl Poolers for Primaries {
     async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
         let (primary, members) =
             (Some("primary".to_owned()), [("primary".to_owned(), PoolerState::default())]);
         Roles { primary, members: members.into(), serving_writes: Truth::True, ..Roles::default() }
     }
+}
 
+#[async_trait]
+impl Sql for Primaries {
     async fn execute(
         &self,
         _: &Access,
@@ -75,6 +78,17 @@ impl Topology for Primaries {
         };
         let roles = [ROLE, "multigres_owner", "multigres_read_write", "multigres_read_only"];
         Ok(Some(json!(roles.map(found)).to_string()))
+    }
+
+    async fn query(&self, _: &Access, _: &PoolerId, _: String) -> Result<Option<String>, Error> {
+        Err(Error::Absent)
+    }
+}
+
+impl From<Primaries> for Topology {
+    fn from(fake: Primaries) -> Self {
+        let fake = Arc::new(fake);
+        Self { poolers: fake.clone(), sql: fake, ..Self::new(Mode::Simulated) }
     }
 }
 

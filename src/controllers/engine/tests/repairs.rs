@@ -10,15 +10,22 @@ use serde_json::{Value, json};
 use super::super::*;
 use super::server::{PROTECTED, Server};
 use super::{cluster, dependencies, eventually, run_engine};
-use crate::topology::{Access, HiddenFault, PoolerState, Role, Roles};
+use crate::topology::{Access, HiddenFault, Mode, PoolerState, Poolers, Role, Roles};
 
 /// A shard whose roles never change.
 struct Fixed(Roles);
 
 #[async_trait]
-impl Topology for Fixed {
+impl Poolers for Fixed {
     async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
         self.0.clone()
+    }
+}
+
+impl From<Fixed> for Topology {
+    fn from(fake: Fixed) -> Self {
+        let fake = Arc::new(fake);
+        Self { poolers: fake, ..Self::new(Mode::Simulated) }
     }
 }
 

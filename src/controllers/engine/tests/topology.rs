@@ -18,10 +18,12 @@ use crate::apply::MANAGER;
 use crate::build::secrets;
 use crate::controllers::child::finalizer::FINALIZER;
 use crate::controllers::engine::*;
-use crate::topology::{Absent, Access, Error, EtcdState, PoolerId, PoolerState, Roles};
+use crate::topology::{
+    Access, Error, EtcdState, Mode, PoolerId, PoolerState, Poolers, RecordWrite, Records, Roles, Servers, Sql,
+};
 
 /// Runs an engine until a condition holds.
-async fn run_until(server: &Server, topology: impl Topology, what: &str, holds: impl Fn() -> bool) {
+async fn run_until(server: &Server, topology: impl Into<Topology>, what: &str, holds: impl Fn() -> bool) {
     let engine = Engine::new(&Scope::All, dependencies(server.client(), topology));
     run_engine(engine, eventually(what, holds)).await;
 }
@@ -36,13 +38,27 @@ fn led() -> Roles {
 struct Serving(&'static str);
 
 #[async_trait]
-impl Topology for Serving {
+impl Poolers for Serving {
     async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
         led()
     }
+}
 
+#[async_trait]
+impl Sql for Serving {
     async fn execute(&self, _: &Access, _: &MultiShardSpec, _: String) -> Result<Option<String>, Error> {
         Ok(Some(scram_sha_256(self.0.as_bytes())))
+    }
+
+    async fn query(&self, _: &Access, _: &PoolerId, _: String) -> Result<Option<String>, Error> {
+        Err(Error::Absent)
+    }
+}
+
+impl From<Serving> for Topology {
+    fn from(fake: Serving) -> Self {
+        let fake = Arc::new(fake);
+        Self { poolers: fake.clone(), sql: fake, ..Self::new(Mode::Simulated) }
     }
 }
 
@@ -90,11 +106,14 @@ async fn a_lost_password_is_restored_only_if_postgresql_accepts_it() {
 struct WithoutRoles(Arc<Mutex<Vec<String>>>);
 
 #[async_trait]
-impl Topology for WithoutRoles {
+impl Poolers for WithoutRoles {
     async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
         led()
     }
+}
 
+#[async_trait]
+impl Sql for WithoutRoles {
     async fn execute(
         &self,
         _: &Access,
@@ -103,6 +122,17 @@ impl Topology for WithoutRoles {
     ) -> Result<Option<String>, Error> {
         self.0.lock().unwrap().push(statements);
         Ok(Some("[]".to_owned()))
+    }
+
+    async fn query(&self, _: &Access, _: &PoolerId, _: String) -> Result<Option<String>, Error> {
+        Err(Error::Absent)
+    }
+}
+
+impl From<WithoutRoles> for Topology {
+    fn from(fake: WithoutRoles) -> Self {
+        let fake = Arc::new(fake);
+        Self { poolers: fake.clone(), sql: fake, ..Self::new(Mode::Simulated) }
     }
 }
 
@@ -132,13 +162,20 @@ async fn the_exporter_gets_a_role_with_the_password_of_its_secret() {
 struct Full;
 
 #[async_trait]
-impl Topology for Full {
+impl Servers for Full {
     async fn reachable(&self, _: &Access) -> Truth {
         Truth::True
     }
 
     async fn etcd(&self, _: &Access) -> Result<EtcdState, Error> {
         Ok(EtcdState { out_of_space: true, ..EtcdState::default() })
+    }
+}
+
+impl From<Full> for Topology {
+    fn from(fake: Full) -> Self {
+        let fake = Arc::new(fake);
+        Self { servers: fake, ..Self::new(Mode::Simulated) }
     }
 }
 
@@ -181,7 +218,8 @@ async fn a_removed_cell_is_kept_while_it_has_instances() {
     server.create("pods", json!({"metadata": {"name": "instance", "namespace": "shop", "labels": labels}}));
     let is_there = |name: &str| server.get("multicells", "shop", name).is_some();
     assert!(is_there("shop-a") && is_there("shop-b"));
-    run_until(&server, Absent, "the other cell is deleted", || !is_there("shop-b")).await;
+    run_until(&server, Topology::new(Mode::Absent), "the other cell is deleted", || !is_there("shop-b"))
+        .await;
     assert!(is_there("shop-a"));
 }
 
@@ -189,7 +227,28 @@ async fn a_removed_cell_is_kept_while_it_has_instances() {
 struct Leaving(Arc<AtomicBool>);
 
 #[async_trait]
-impl Topology for Leaving {
+impl Records for Leaving {
+    async fn check_root(&self, _: &Access) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    async fn claim_root(&self, _: &Access) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    async fn ensure_cell(&self, _: &Access, _: &MultiCellSpec) -> Result<RecordWrite, Error> {
+        Err(Error::Absent)
+    }
+
+    async fn remove_cell(&self, _: &Access, _: &MultiCellSpec) -> Result<(), Error> {
+        let is_deregistered = self.0.load(SeqCst);
+        assert!(is_deregistered, "nobody would find the pooler any more");
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl Poolers for Leaving {
     async fn roles(&self, access: &Access, _: &MultiShardSpec) -> Roles {
         let mut roles = Roles::default();
         if access.components.is_some() && !self.0.load(SeqCst) {
@@ -198,11 +257,12 @@ impl Topology for Leaving {
         }
         roles
     }
+}
 
-    async fn remove_cell(&self, _: &Access, _: &MultiCellSpec) -> Result<(), Error> {
-        let is_deregistered = self.0.load(SeqCst);
-        assert!(is_deregistered, "nobody would find the pooler any more");
-        Ok(())
+impl From<Leaving> for Topology {
+    fn from(fake: Leaving) -> Self {
+        let fake = Arc::new(fake);
+        Self { records: fake.clone(), poolers: fake, ..Self::new(Mode::Simulated) }
     }
 }
 

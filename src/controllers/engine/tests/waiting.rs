@@ -11,7 +11,7 @@ use super::repairs::create_instances;
 use super::server::Server;
 use super::{cluster, dependencies, run_engine};
 use crate::build::job::REQUEST;
-use crate::topology::{Absent, Access, Error, Roles};
+use crate::topology::{Access, Error, Mode, PoolerId, Poolers, Roles, Sql};
 
 async fn settle() {
     tokio::time::sleep(Duration::from_mins(10)).await;
@@ -36,7 +36,7 @@ async fn a_shard_gets_delete_only_after_retain_has_reached_its_volumes() {
     let (server, spec) = (Server::default(), shard_of(cluster("shop")).spec);
     server.create("multigresclusters", cluster("shop"));
     let policy = || server.get("multishards", "shop", &spec.names().name()).unwrap()["spec"][POLICY].take();
-    run_engine(Engine::new(&Scope::All, dependencies(server.client(), Absent)), async {
+    run_engine(Engine::new(&Scope::All, dependencies(server.client(), Topology::new(Mode::Absent))), async {
         settle().await;
         // No controller of StatefulSets runs, so this owner from an earlier `Delete` stays.
         let set = server.get("statefulsets", "shop", &spec.names().pool(&spec.pools[0].name)).unwrap();
@@ -67,11 +67,14 @@ async fn a_shard_gets_delete_only_after_retain_has_reached_its_volumes() {
 struct Importing(Roles, Value);
 
 #[async_trait]
-impl Topology for Importing {
+impl Poolers for Importing {
     async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
         self.0.clone()
     }
+}
 
+#[async_trait]
+impl Sql for Importing {
     async fn execute(
         &self,
         _: &Access,
@@ -79,6 +82,17 @@ impl Topology for Importing {
         statements: String,
     ) -> Result<Option<String>, Error> {
         Ok(Some(if statements == STATE { self.1.to_string() } else { "[]".to_owned() }))
+    }
+
+    async fn query(&self, _: &Access, _: &PoolerId, _: String) -> Result<Option<String>, Error> {
+        Err(Error::Absent)
+    }
+}
+
+impl From<Importing> for Topology {
+    fn from(fake: Importing) -> Self {
+        let fake = Arc::new(fake);
+        Self { poolers: fake.clone(), sql: fake, ..Self::new(Mode::Simulated) }
     }
 }
 

@@ -14,7 +14,7 @@ pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, is_awaited: 
         && cx.memory.backups.known(shard, |known| known.archive.begin_check(is_awaited, cx.clock.moment()))
         && let Some(global) = access(shard, cx).await
     {
-        match cx.topology.archiver(&global, &pooler(roles, primary)).await {
+        match global.archiver(&pooler(roles, primary)).await {
             Ok(Archiver { backlog, failed }) => {
                 let now = cx.clock.moment();
                 cx.memory.backups.known(shard, |known| known.archive.record_check(backlog, failed, now));

@@ -101,7 +101,7 @@ pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, writes: bool
 }
 
 async fn mark(TaskContext { cx, global, shard, .. }: TaskContext) {
-    let state = match cx.topology.mark_backups(&global, &shard.spec).await {
+    let state = match cx.topology.backups.mark_backups(&global, &shard.spec).await {
         Ok(None) | Err(Error::Absent) => State::Own,
         Ok(Some(why)) => State::Foreign(format!("Backups, their expiry and new instances wait: {why}.")),
         Err(error) => {

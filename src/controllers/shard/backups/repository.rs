@@ -44,7 +44,7 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
     let (cx, shard, reference) = (cx.clone(), shard.clone(), ObjectRef::from_obj(shard));
     tokio::spawn(async move {
         let survey = tokio::select! {
-            survey = timeout(OUTDATED, cx.topology.survey(&global, &shard.spec, &order)) => survey,
+            survey = timeout(OUTDATED, global.survey(&shard.spec, &order)) => survey,
             () = cx.fence.closed() => return,
         };
         match survey {

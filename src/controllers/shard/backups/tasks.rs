@@ -21,7 +21,7 @@ use crate::controllers::runtime::intervals::POLL_INTERVAL;
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::status::progress;
-use crate::topology::{Access, BackupOrder, Expiry, Id, Roles, Run, StoredBackup};
+use crate::topology::{Access, BackupOrder, Expiry, PoolerId, Roles, Run, StoredBackup};
 
 /// Shortest and longest time between two looks at a backup. Each starts programs beside the copy, and slows it.
 const LOOK_INTERVALS: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(10));
@@ -88,7 +88,9 @@ impl TaskContext {
         let (pod, type_) = (&order.pod, order.record.spec.type_.as_str());
         tracing::info!(record = order.record.name_any(), pod, type_, "a backup begins");
         let attempt = order.attempt(&begun, order.roles.term);
-        if let Err(error) = self.cx.topology.begin_backup(&self.global, &self.shard.spec, &attempt).await {
+        if let Err(error) =
+            self.cx.topology.backups.begin_backup(&self.global, &self.shard.spec, &attempt).await
+        {
             tracing::warn!(record = order.record.name_any(), %error, "the backup may not have begun");
             sleep(REPEAT_INTERVAL).await;
         }
@@ -121,7 +123,7 @@ impl TaskContext {
             let is_fresh = recent.is_none();
             let roles = match recent {
                 Some(roles) => roles,
-                None => self.cx.topology.roles(&self.global, &self.shard.spec).await,
+                None => self.cx.topology.poolers.roles(&self.global, &self.shard.spec).await,
             };
             let now = clock.moment();
             // Busy poolers may not prove that writes are served.
@@ -137,7 +139,7 @@ impl TaskContext {
             if !is_led || record.is_none_or(|record| record.uid_str() != order.record.uid_str()) {
                 "cancelled".clone_into(&mut attempt.attempt);
             }
-            match self.cx.topology.look_at_backup(&self.global, &attempt).await {
+            match self.cx.topology.backups.look_at_backup(&self.global, &attempt).await {
                 Ok(Run::Running(output)) => {
                     known = Some(roles);
                     if now.since(written)
@@ -242,8 +244,8 @@ impl TaskContext {
     }
 
     /// Lets the primary expire backups.
-    pub async fn expire(self, primary: Id, expiry: Expiry) {
-        let expired = self.cx.topology.expire_backups(&self.global, &primary, &expiry).await;
+    pub async fn expire(self, primary: PoolerId, expiry: Expiry) {
+        let expired = self.global.expire_backups(&primary, &expiry).await;
         let failed = expired.is_err().then(|| self.cx.clock.moment());
         self.cx.memory.backups.known(&self.shard, |known| known.repository.expiry_failed = failed);
         let about = self.shard.object_ref(&());

@@ -113,7 +113,7 @@ pub async fn apply(
             record(shard, cx, secret);
             return Ok(false);
         }
-        cx.topology.open_connections(&topology::of_shard(shard, cx).await?, &shard.spec).await;
+        topology::of_shard(shard, cx).await?.open_connections(&shard.spec).await;
         note += ": pods are replaced one at a time, because they read it only when they start";
     }
     set(shard, cx, password).await?;
