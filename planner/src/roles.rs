@@ -49,8 +49,8 @@ pub struct Vacancy {
     pub is_confirmed: bool,
     /// The pods of the members of the cohort that can vote.
     pub voters: Vec<String>,
-    /// The latest term for which an orchestrator has begun an election.
-    pub rival: Option<i64>,
+    /// True if an orchestrator has begun an election for a later term.
+    pub has_rival: bool,
 }
 
 /// The state of a primary that does not lead.

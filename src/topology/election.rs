@@ -82,7 +82,7 @@ fn outgoing_rule<'a>(
     };
     let now = vacancy(poolers, policy)?;
     let is_same = now.term == decided.term
-        && (now.rival.is_none() || decided.rival.is_some())
+        && (!now.has_rival || decided.has_rival)
         && now.is_confirmed >= decided.is_confirmed;
     newest_rule(poolers).filter(|_| is_same)
 }

@@ -36,7 +36,7 @@ impl Interregnum {
         let state = failed.map(|vacancy| (vacancy.term, vacancy.is_confirmed));
         self.vacant =
             state.map(|state| self.vacant.filter(|(known, _)| *known == state).unwrap_or((state, *now)));
-        self.rival = vacancy.and_then(|vacancy| vacancy.rival).map(|_| self.rival.unwrap_or(*now));
+        self.rival = vacancy.filter(|vacancy| vacancy.has_rival).map(|_| self.rival.unwrap_or(*now));
     }
 
     pub(super) fn note(&mut self, action: &Action, now: Moment) {

@@ -92,11 +92,7 @@ pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<V
         failure,
         is_confirmed,
         voters: voters().map(|voter| voter.record.pod().to_owned()).collect(),
-        rival: poolers
-            .iter()
-            .filter_map(ObservedPooler::promised_to_orchestrator)
-            .max()
-            .filter(|rival| *rival > term),
+        has_rival: poolers.iter().any(|pooler| pooler.promised_to_orchestrator() > Some(term)),
     })
 }
 

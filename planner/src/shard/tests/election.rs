@@ -18,7 +18,7 @@ fn vacant() -> ShardState {
         failure: Failure::Unreachable,
         is_confirmed: true,
         voters: vec!["a-0".to_owned(), "b-0".to_owned()],
-        rival: None,
+        has_rival: false,
     });
     shard
 }
@@ -77,10 +77,10 @@ fn an_interrupted_vacancy_begins_again() {
 
 #[test]
 fn only_the_first_election_of_an_orchestrator_gets_time_to_finish() {
-    for (rival, expected) in [(None, 5), (Some(2), 10), (Some(3), 10)] {
-        let mut passes = Passes::new(vacant(), |shard| vacancy(shard).rival = Some(2));
+    for (rival, expected) in [(false, 5), (true, 10)] {
+        let mut passes = Passes::new(vacant(), |shard| vacancy(shard).has_rival = true);
         assert_eq!(passes.during(0..5), "");
-        vacancy(&mut passes.shard).rival = rival;
+        vacancy(&mut passes.shard).has_rival = rival;
         assert_eq!(next_election(&mut passes, 5), Some(expected), "{rival:?}");
     }
 }

@@ -62,7 +62,7 @@ impl State {
         let (primary, failure) = (voters.remove(0), Failure::Unreachable);
         roles.members.get_mut(&primary).unwrap().role = None;
         (roles.primary, roles.term, roles.serving_writes) = (None, None, Truth::Unknown);
-        roles.vacancy = Some(Vacancy { primary, term: 1, failure, is_confirmed, voters, rival: None });
+        roles.vacancy = Some(Vacancy { primary, term: 1, failure, is_confirmed, voters, has_rival: false });
     }
 }
 

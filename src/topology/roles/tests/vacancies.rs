@@ -72,11 +72,12 @@ fn a_vacancy_needs_a_failed_primary_and_enough_voters() {
 
 #[test]
 fn only_a_later_term_of_an_orchestrator_is_a_rival() {
-    for (elector, promised, rival) in [("orch", 3, None), ("orch", 4, Some(4)), (OPERATOR, 4, None)] {
+    for (elector, promised, has_rival) in [("orch", 3, false), ("orch", 4, true), (OPERATOR, 4, false)] {
         let mut standby = recruited(member("b"), promised, "");
         consensus(&mut standby).term_revocation.as_mut().unwrap().accepted_coordinator_id = Some(id(elector));
         let (primary, voters) = ("pod-a".to_owned(), vec!["pod-b".to_owned(), "pod-c".to_owned()]);
-        let expected = Vacancy { primary, term: 3, failure: Unreachable, is_confirmed: true, voters, rival };
+        let expected =
+            Vacancy { primary, term: 3, failure: Unreachable, is_confirmed: true, voters, has_rival };
         assert_eq!(roles(&[lost("a"), standby, waiting("c")], [], AtLeast2).vacancy, Some(expected));
     }
 }

@@ -29,7 +29,7 @@ impl World {
             failure,
             is_confirmed: !is_heard && !self.are_enough(&unheard),
             voters: voters.iter().copied().map(name).collect(),
-            rival: None,
+            has_rival: false,
         })
     }
 
