@@ -73,7 +73,7 @@ impl Child for MultiShard {
         self.spec.database_record.is_some().then_some(&self.spec.global_topology)
     }
 
-    async fn remove_record(&self, cx: &child::Context, global: &Access) -> Result<(), Error> {
+    async fn remove_record(&self, _: &child::Context, global: &Access) -> Result<(), Error> {
         global.remove_database(&self.spec).await
     }
 
