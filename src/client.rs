@@ -25,6 +25,7 @@ use multigres_webhooks::rules::text::advice;
 
 use crate::election::Fence;
 use crate::metrics::ApiRequests;
+use crate::times::LEASE_CALL;
 pub use eviction::evict;
 use limits::Limits;
 pub use limits::{Fenced, TimedOut};
@@ -33,8 +34,6 @@ pub use server_clock::{ServerClock, WrongClock};
 /// Longest duration of a call, including its response. For a watch, it is the time until the response begins.
 /// Followed logs have no limit.
 const CALL: Duration = Duration::from_secs(20);
-/// Longest duration of a call about the Lease. Two of them fit between a renewal and its deadline.
-const LEASE_CALL: Duration = Duration::from_secs(4);
 /// Longest time to open a connection.
 const CONNECT: Duration = Duration::from_secs(5);
 

@@ -27,18 +27,11 @@ use tenure::Tenure;
 
 use crate::api_error;
 use crate::server::readiness::Gate;
+use crate::times::{ATTEMPT, DEADLINE, DURATION, PERIOD};
 
 /// Name of the Lease.
 pub const LEASE: &str = "multigres-operator";
 
-/// Time without a renewal after which others consider the leader dead.
-const DURATION: Duration = Duration::from_secs(15);
-/// Time without a successful renewal after which a leader stops, well before others take over.
-const DEADLINE: Duration = Duration::from_secs(10);
-/// Interval of renewals, and of reads by candidates.
-const PERIOD: Duration = Duration::from_secs(2);
-/// Longest duration of a renewal or read. If one hangs, there is still time for another one before the deadline.
-const ATTEMPT: Duration = Duration::from_secs(4);
 /// Time without an answer about the Lease after which a candidate is not ready, because it could not take over.
 const UNANSWERED: Duration = Duration::from_secs(15);
 /// Time after which a candidate exits if all of its calls hang. A new process opens new connections.

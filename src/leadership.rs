@@ -4,8 +4,6 @@
 //! stops them at once, and all tasks are aborted. At shutdown, the controllers finish what they have begun while the
 //! Lease is still renewed. Only then is it released.
 
-use std::time::Duration;
-
 use anyhow::bail;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -13,13 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::election::{Election, LeaseStore};
 use crate::server::Gate;
-
-/// Longest time for the controllers to finish at shutdown. If they take longer, the Lease is not released but
-/// expires.
-const FINISH: Duration = Duration::from_secs(20);
-/// Longest time for tasks to end after they were aborted. A task that takes longer is blocked, so the process exits,
-/// before another replica takes over.
-const ABORT: Duration = Duration::from_secs(2);
+use crate::times::{ABORT, FINISH};
 
 /// The tasks of the operator that run only on the leader. Candidates keep them prepared. None of them ends unless
 /// it is asked to.

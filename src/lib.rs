@@ -30,5 +30,6 @@ pub mod signal;
 #[cfg(test)]
 mod sources;
 pub mod status;
+mod times;
 pub mod topology;
 pub mod yaml;

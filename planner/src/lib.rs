@@ -10,6 +10,7 @@ pub mod password;
 pub mod roles;
 pub mod shard;
 pub mod succession;
+pub mod times;
 pub mod upkeep;
 
 mod moment;

@@ -39,6 +39,7 @@ use crate::metrics::{Metrics, QueuedObject, Watched};
 use crate::observe::{
     Change, ClusterIndex, Objects, Scope, observe_objects, observe_optional, observe_resources,
 };
+use crate::times::REWIND_TIMEOUT;
 use crate::topology::Topology;
 
 /// Caches of an engine.
@@ -322,11 +323,6 @@ impl Engine {
         ended
     }
 }
-
-/// Longest time for which the engine waits for rewinds when it ends, because an aborted one leaves unusable data
-/// behind. Meanwhile, the controllers finish their work. The time is shorter than the one that the whole engine
-/// has, so that the Lease is released even if a rewind takes longer.
-const REWIND_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Cancels `complete` once all initial lists are complete. A store wakes only the last task that waits for it, so
 /// no other code may wait for a store.

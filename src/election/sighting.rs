@@ -2,7 +2,7 @@
 
 use tokio::time::Instant;
 
-use super::DURATION;
+use crate::times::DURATION;
 
 /// State of the Lease when it was read.
 #[derive(Clone, Debug, PartialEq, Eq)]

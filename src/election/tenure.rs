@@ -3,7 +3,7 @@
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::DEADLINE;
+use crate::times::DEADLINE;
 
 /// Controls the fence of a leader, which closes when this is dropped.
 #[derive(Debug)]

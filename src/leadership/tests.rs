@@ -1,6 +1,7 @@
 //! Tests the order in which leadership and its work end, in virtual time and with a real engine whose watch fails.
 
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use k8s_openapi::api::coordination::v1::Lease;
 use tokio::sync::Notify;

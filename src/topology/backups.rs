@@ -24,9 +24,9 @@ pub use self::task::Run;
 use self::task::{Task, cause};
 use super::observe::{leader_of, observe_poolers};
 use super::registered::Pooler;
-use super::rpc::BOUND;
 use super::{Access, Client, Error, prefix, sql};
 use crate::build::pgbackrest;
+use crate::times::BOUND;
 
 /// Returns the number of files that have waited for the archiver, and the last one that it failed to archive, if none
 /// was archived since, or else the first one that has waited for ten minutes.

@@ -14,7 +14,7 @@ use super::proto::multigres::{
 };
 use super::registered::Pooler;
 use super::repair::REWIND;
-use super::rpc::BOUND;
+use crate::times::BOUND;
 
 /// Names of the method in v0.1.0 and in later versions.
 const UPDATE_CONSENSUS_RULE: [&str; 2] = [

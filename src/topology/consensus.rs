@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use futures::future::BoxFuture;
 use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::roles::{Failure, PoolerId};
+use multigres_planner::times::REJOINING;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -19,8 +20,6 @@ use super::{Access, Client, Error, poolers, repair, root, sql};
 
 /// Longest duration of the checkpoint before a handover.
 const CHECKPOINT: Duration = Duration::from_mins(2);
-/// Longest time for which a handover waits until all standbys are in the cohort.
-const REJOINING: Duration = Duration::from_secs(3);
 /// Interval and time limit of the probes of a primary.
 const PROBE: Duration = Duration::from_secs(1);
 

@@ -18,7 +18,8 @@ use super::proto::etcd::{
     MemberRemoveResponse, PutRequest, RangeRequest, RangeResponse, RequestOp, StatusRequest, StatusResponse,
     TxnRequest, TxnResponse,
 };
-use super::rpc::{BOUND, CONNECT_ATTEMPT, GrpcPeer};
+use super::rpc::GrpcPeer;
+use crate::times::{BOUND, CONNECT_ATTEMPT};
 
 /// Most attempts to connect to an endpoint in one call.
 const CONNECT_ATTEMPTS: u32 = 8;

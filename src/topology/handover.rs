@@ -18,9 +18,9 @@ use super::cohort::CohortLeader;
 use super::proto::multigres::Id;
 use super::registered::Pooler;
 use super::roles::{ObservedPooler, cohort_leader};
-use super::rpc::BOUND;
 use super::sql;
 use super::term::{DEMOTION, POLL, RECRUITMENT, Term, tell, voter};
+use crate::times::BOUND;
 
 /// Longest time for which a handover waits for the replay of the standbys. PostgreSQL cancels a query that holds it up
 /// after 30 s.

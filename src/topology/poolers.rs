@@ -12,7 +12,7 @@ use super::proto::multigres::{
     PostgresStatus, SetTermPrimaryRequest, SetTermPrimaryResponse, Status, StatusRequest, StatusResponse,
 };
 use super::registered::Pooler;
-use super::rpc::BOUND;
+use crate::times::BOUND;
 
 /// Names of the method in v0.1.0 and in later versions.
 const STATUS: [&str; 2] =

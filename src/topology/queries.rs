@@ -9,9 +9,9 @@ use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::roles::PoolerId;
 
 use super::observe::{leader_of, observe_poolers};
-use super::rpc::BOUND;
 use super::sql::{self, END_DIRECT_SESSIONS};
 use super::{Access, Client, Error};
+use crate::times::BOUND;
 
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
 const TRANSACTION: Duration = Duration::from_secs(15);

@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use multigres_planner::times::SWITCH_INTERVAL;
 use tokio::time::sleep;
 
 use super::proto::multigres::{MultiPooler, RewindToSourceRequest, RewindToSourceResponse};
@@ -15,8 +16,6 @@ const REWIND_TO_SOURCE: &str = "/consensus.MultiPoolerConsensus/RewindToSource";
 /// Longest duration of a rewind. It is long enough to compare any two data directories, because a pooler aborts a
 /// rewind when the caller stops waiting, and leaves unusable data behind.
 pub const REWIND: Duration = Duration::from_mins(30);
-/// Interval at which a primary archives its WAL during a rewind.
-const SWITCH_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Makes a pooler discard the WAL that its primary does not have. PostgreSQL is stopped in the meantime, and only
 /// restarted if there is nothing to discard. Poolers of later versions, which rewind themselves, refuse the call as

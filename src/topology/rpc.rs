@@ -17,16 +17,7 @@ use tonic_prost::ProstCodec;
 
 use super::Error;
 use super::credentials::{ClientCredentials, ComponentTls};
-
-/// Default time limit of a call, including all endpoints that it tries.
-pub const BOUND: Duration = Duration::from_secs(3);
-
-/// Time limit to connect to a pod. It is shorter than [`BOUND`], so that a lost node differs from a busy server.
-const CONNECT: Duration = Duration::from_secs(2);
-
-/// Time limit of one attempt to connect to an endpoint. A Service leads to the pods of a dead node for a minute, so a
-/// further attempt may reach another pod.
-pub const CONNECT_ATTEMPT: Duration = Duration::from_millis(700);
+use crate::times::{BOUND, CONNECT, CONNECT_ATTEMPT};
 
 /// Interval and number of keepalive probes, by which a long call detects that its server is gone.
 const KEEPALIVE: (Duration, u32) = (Duration::from_secs(15), 4);

@@ -10,8 +10,8 @@ use super::proto::multigres::{
     ExecuteOptions, ExecuteQueryRequest, ExecuteQueryResponse, PoolerType, Target,
 };
 use super::registered::Pooler;
-use super::rpc::BOUND;
 use super::{Error, poolers};
+use crate::times::BOUND;
 
 /// Names of the method in v0.1.0 and in later versions.
 const EXECUTE_QUERY: [&str; 2] = [

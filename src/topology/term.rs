@@ -8,6 +8,7 @@ use k8s_openapi::jiff;
 use multigres_crds::v1alpha1::DurabilityPolicy;
 use multigres_planner::logins::{HAS_REPLAYED, STILL_REPLAYING};
 use multigres_planner::succession::{Position, Voter, lsn};
+use multigres_planner::times::PROMOTION;
 use postgres_protocol::escape::escape_literal;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -29,8 +30,6 @@ const PROPOSE: &str = "/consensus.MultiPoolerConsensus/Propose";
 pub const DEMOTION: Duration = Duration::from_mins(2);
 /// Longest time for which a standby replays its last WAL.
 pub const RECRUITMENT: Duration = Duration::from_secs(20);
-/// Longest duration of a promotion, including the first acknowledgment of a standby.
-const PROMOTION: Duration = Duration::from_secs(40);
 /// Interval at which a standby is asked while clients wait for it.
 pub const POLL: Duration = Duration::from_millis(50);
 /// Interval at which the standbys try to stream during a promotion. By themselves, they wait 5 s after a failure.

@@ -10,9 +10,9 @@ use tokio::time::{Instant, sleep, timeout};
 use super::proto::multigres::{Id, ShardRule};
 use super::registered::Pooler;
 use super::roles::{ObservedPooler, ballots};
-use super::rpc::BOUND;
 use super::sql;
 use super::term::{DEMOTION, POLL, RECRUITMENT, Term, is_replaying, voter};
+use crate::times::BOUND;
 
 /// True if a standby waits for more WAL, and not because `restore_wal.sh` has got no answer from the repository.
 const HAS_READ_ARCHIVE: &str = "select wait_event in ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream') \

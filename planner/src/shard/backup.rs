@@ -12,12 +12,11 @@ use multigres_crds::v1alpha1::ShardBackup;
 
 use super::{Action, BackupWait, ShardState};
 use crate::backup::limit::{is_overdue, since};
+pub use crate::times::SILENCE;
 
 /// Time for which a backup waits for a rollout. After that, the two alternate, because the rollout is slow or
 /// stuck.
 pub const ROLLOUT_TIMEOUT: Duration = Duration::from_mins(30);
-/// Time without a sign of life after which an attempt is over. Its script ends itself after 30 minutes without a poll.
-pub const SILENCE: Duration = Duration::from_mins(45);
 
 /// The backups of a shard.
 #[derive(Clone, Debug, Default)]

@@ -7,15 +7,10 @@ use std::time::Duration;
 use super::{Action, Pod, Purpose, ShardMemory, ShardState, may_go};
 use crate::Moment;
 use crate::roles::{Failure, Vacancy};
+use crate::times::{OVERDUE, RESTART, RIVAL};
 
-/// Time for a primary to start again in its pod. That is as quick as an election, and needs no rewind.
-const RESTART: Duration = Duration::from_secs(5);
-/// Time without writes after which no restart is awaited, so that the operator stays ahead of the orchestrators.
-const OVERDUE: Duration = Duration::from_secs(10);
 /// Time for the container of a pooler to start again while its PostgreSQL still serves direct clients.
 const POOLER_RESTART: Duration = Duration::from_secs(30);
-/// Time for an orchestrator to finish its election. After 15 s, others rewind the standbys that it has recruited.
-const RIVAL: Duration = Duration::from_secs(10);
 /// Time from the beginning of one attempt to the next.
 const RETRY_INTERVAL: Duration = Duration::from_secs(3);
 

@@ -9,10 +9,10 @@ use super::handover::Tenure;
 use super::recover::Faults;
 use super::repair::{self, Losses};
 use super::repoint_standby::Told;
-use super::safety::FRESH;
 use super::steady_status::Proven;
 use super::{Action, Outcome, Pool, ShardState, rejoin};
 use crate::Moment;
+use crate::times::FRESH;
 
 /// The memory of a shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

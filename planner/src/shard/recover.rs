@@ -19,18 +19,10 @@ use std::time::Duration;
 use super::{Action, Cause, Outcome, Purpose, ShardMemory, ShardState, may_go};
 use crate::Moment;
 use crate::roles::{HiddenFault, PoolerState, Role};
+use crate::times::{ABANDONED_AFTER, DIVERGED_AFTER, PROMOTION_TIMEOUT, REPLACE_AFTER};
 
-/// Time after which a failover counts as abandoned. A successful one takes some seconds.
-const ABANDONED_AFTER: Duration = Duration::from_secs(30);
-/// Time without writes after which the primary is replaced.
-const REPLACE_AFTER: Duration = Duration::from_mins(1);
-/// Time without writes after which a standby that is not stranded is no longer awaited. It may have been the candidate of
-/// the failover, which has diverged, and which only a primary that serves writes lets the operator rewind.
-const DIVERGED_AFTER: Duration = Duration::from_mins(2);
 /// Time after which a primary with a full volume is replaced. PostgreSQL may free some space when it restarts.
 const FULL_AFTER: Duration = Duration::from_secs(30);
-/// Time after which a promotion does not end any more. A pooler waits 30 seconds for PostgreSQL.
-const PROMOTION_TIMEOUT: Duration = Duration::from_mins(1);
 /// Time after which a fault that is no longer observed counts as over. Orchestrators rewind a stranded standby again
 /// and again, and it then follows for some seconds each time.
 const RECOVERED: Duration = Duration::from_secs(20);

@@ -6,12 +6,8 @@
 use std::time::Duration;
 
 use super::ShardState;
-use super::state::JOINS_WITHIN;
 use crate::Moment;
-
-/// Time for which a cohort must stay as it is. The removals follow each other within about 3 s. Planned steps wait longer, so
-/// that the disruption budget is open again before they begin.
-const STEADY: Duration = Duration::from_secs(7);
+use crate::times::{JOINS_WITHIN, STEADY};
 
 /// A voter has returned if another one has been ready for this much longer. Those of a new shard start together.
 const HEAD_START: Duration = Duration::from_secs(20);

@@ -20,10 +20,8 @@ use std::time::Duration;
 use super::{Action, Cause, Outcome, Pod, Purpose, ShardMemory, ShardState, may_go};
 use crate::Moment;
 use crate::roles::PoolerState;
+use crate::times::LOST_AFTER;
 
-/// Time without following after which an instance counts as lost. A slow instance follows again by then, or replays
-/// WAL from the archive.
-const LOST_AFTER: Duration = Duration::from_mins(1);
 /// Longest time for which an instance that replays WAL from the archive does not count as lost. One that takes
 /// longer probably cannot reach its primary.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_hours(6);

@@ -5,11 +5,9 @@ use std::time::Duration;
 use super::state::Membership;
 use super::{Password, Pod, Pool, ShardState, Wait};
 use crate::roles::{HiddenFault, PoolerState};
+use crate::times::FRESH;
 
-/// Time for which all pods must be ready before a step. Orchestrators and gateways check the instances every five
-/// seconds, and must know the current state.
-pub(super) const FRESH: Duration = Duration::from_secs(10);
-/// The same without a known primary. An election gets this much time after each replaced pod.
+/// Like [`FRESH`], without a known primary. An election gets this much time after each replaced pod.
 pub(super) const QUIET: Duration = Duration::from_mins(1);
 
 /// The reason to disrupt an instance.

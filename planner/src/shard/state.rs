@@ -9,10 +9,8 @@ use multigres_crds::v1alpha1::{DurabilityPolicy, Truth};
 
 use super::{Backups, Handovers};
 use crate::roles::{Role, Roles};
+use crate::times::JOINS_WITHIN;
 use crate::{Moment, Reason};
-
-/// Time in which an orchestrator adds a ready instance to the cohort. After it, a repair may have to evict the instance.
-pub(super) const JOINS_WITHIN: Duration = Duration::from_secs(45);
 
 /// The desired and the observed state of a shard.
 #[derive(Clone, Debug, Default)]

@@ -13,14 +13,13 @@ use std::time::Duration;
 use compact_str::CompactString;
 
 use crate::observe::ObjectKey;
+use crate::times::SLOW;
 
 /// Number of objects of a group that are reconciled in parallel. This limit keeps a restart or many new clusters
 /// from overloading the API server.
 const WORKERS: usize = 8;
 /// Number of these workers that the objects of one namespace can use.
 const WORKERS_PER_NAMESPACE: usize = 6;
-/// Shortest duration of a slow reconciliation. A call to a server that does not answer takes three seconds.
-const SLOW: Duration = Duration::from_secs(2);
 
 /// Objects that share their workers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,6 +9,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, Retention};
 use multigres_planner::Reason;
 use multigres_planner::shard::{Action, Cause, Departure, Outcome, ShardState};
+use multigres_planner::times::HURRIED_CHECKPOINT;
 use tokio::time::sleep;
 
 use super::memory::Task;
@@ -25,8 +26,6 @@ use crate::observe::ObjectKey;
 use crate::status::Trouble;
 use crate::topology::{Access, HandoverOrder, PoolerId};
 
-/// Time for which a handover still waits for its checkpoint once the pod of the primary terminates.
-const HURRIED_CHECKPOINT: Duration = Duration::from_secs(8);
 /// Grace period of a deadlocked pod, in seconds. Its pooler cannot shut down, and would use up the usual minute.
 const DEADLOCKED_GRACE: u32 = 3;
 

@@ -1,7 +1,8 @@
 //! Tests the replacement of pods.
 
 use super::*;
-use crate::shard::safety::{FRESH, QUIET};
+use crate::shard::safety::QUIET;
+use crate::times::FRESH;
 
 const JUST: Duration = Duration::from_millis(1);
 

@@ -13,6 +13,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, ShardBackup, Truth};
 use multigres_planner::backup::limit::is_overdue;
 use multigres_planner::backup::part::{self, Attempt, ShardId};
+use multigres_planner::times::LOOK_INTERVALS;
 use tokio::time::sleep;
 
 use super::{pooler, records};
@@ -23,8 +24,6 @@ use crate::events::EventReason;
 use crate::status::progress;
 use crate::topology::{Access, BackupOrder, Expiry, PoolerId, Roles, Run, StoredBackup};
 
-/// Shortest and longest time between two looks at a backup. Each starts programs beside the copy, and slows it.
-const LOOK_INTERVALS: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(10));
 /// Shortest and longest time between two writes of the progress. It grows with the duration of the backup.
 const PROGRESS_INTERVALS: (Duration, Duration) = (Duration::from_secs(4), Duration::from_mins(1));
 /// Time after which a backup is ended if its shard has no primary, so that it delays no repair.
