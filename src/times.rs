@@ -34,3 +34,6 @@ pub const CONNECT: Duration = Duration::from_secs(2);
 pub const BOUND: Duration = Duration::from_secs(3);
 /// Shortest duration of a slow reconciliation. A call to a server that does not answer takes three seconds.
 pub const SLOW: Duration = Duration::from_secs(2);
+
+#[cfg(test)]
+mod tests;

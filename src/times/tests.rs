@@ -1,0 +1,73 @@
+//! The order of the times, including those in scripts and pod templates.
+
+use multigres_crds::revision::NEWEST;
+use multigres_crds::v1alpha1::MultigresCluster;
+use multigres_planner::times::*;
+
+use super::*;
+use crate::build::{Environment, Manifest, render};
+
+/// Time for which a pooler of Multigres v0.1.0 waits for a start or a promotion of PostgreSQL.
+const POOLER_WAITS: Duration = Duration::from_secs(30);
+
+/// The seconds that follow the first occurrence of some words.
+fn after(text: &str, words: &str) -> Duration {
+    let (_, rest) = text.split_once(words).expect(words);
+    Duration::from_secs(rest.split(|c: char| !c.is_ascii_digit()).next().unwrap().parse().expect(words))
+}
+
+/// The same in the newest pod template of a program, as JSON.
+fn in_pod(program: &str, words: &str) -> Duration {
+    let mut cluster: MultigresCluster =
+        serde_saphyr::from_str(include_str!("../../tests/samples/proposal-cluster.yaml")).unwrap();
+    cluster.spec.workload_revision = Some(NEWEST);
+    let manifests = render(&cluster, &Environment::default());
+    let mut templates = manifests.iter().filter_map(Manifest::pod_template).map(ToString::to_string);
+    after(&templates.find(|template| template.contains(&format!("/bin/{program}"))).expect(program), words)
+}
+
+#[track_caller]
+fn ascending(purpose: &str, times: &[Duration]) {
+    assert!(times.is_sorted_by(|shorter, longer| shorter < longer), "{purpose}: {times:?}");
+}
+
+#[test]
+fn the_times_of_a_shard_are_in_order() {
+    let turn = in_pod("multiorch", "--leader-failover-grace-period-base=");
+    ascending("the operator elects first", &[RESTART, OVERDUE, turn]);
+    ascending("no election interrupts held statements", &[in_pod("multigateway", "--buffer-window="), turn]);
+    ascending(
+        "no recruited standby is rewound",
+        &[RIVAL, in_pod("multiorch", "--verify-replication-timeout=")],
+    );
+    ascending("a promotion can end", &[POOLER_WAITS, PROMOTION, PROMOTION_TIMEOUT]);
+    ascending("milder remedies come first", &[ABANDONED_AFTER, REPLACE_AFTER, DIVERGED_AFTER]);
+    ascending("a rewound instance gets its WAL", &[SWITCH_INTERVAL, POOLER_WAITS]);
+    ascending("the budget opens before a planned step", &[STEADY, FRESH]);
+    ascending("the budget opens before a repair", &[JOINS_WITHIN, LOST_AFTER]);
+
+    let hook = after(include_str!("../build/pre_stop.rs"), "const HANDOVER_SECONDS: i64 = ");
+    ascending("a terminating primary can hand over", &[HURRIED_CHECKPOINT + REJOINING, hook]);
+    ascending("its hook can end", &[hook * 2, in_pod("multipooler", "\"terminationGracePeriodSeconds\":")]);
+
+    let task = include_str!("../topology/backups/task.sh");
+    let unpolled = after(task, "-mmin -") * 60;
+    let ended = unpolled + after(task, "while sleep ");
+    ascending("only a dead backup counts as over", &[LOOK_INTERVALS.1, unpolled, ended, SILENCE]);
+
+    let pause = after(include_str!("../build/restore_wal.sh"), "is_newer \"$TIMEOUT\" ");
+    let distrust = after(include_str!("../topology/votes.rs"), "modification > '");
+    ascending("a pause is not taken for the end of the archive", &[pause, distrust]);
+    let permit = after(include_str!("../../planner/src/logins/votes.sql"), "modification < '");
+    ascending("the permit to vote outlasts the call that gives it", &[BOUND, permit]);
+}
+
+#[test]
+fn the_times_of_the_process_are_in_order() {
+    ascending("a hanging renewal is repeated", &[PERIOD + ATTEMPT.max(LEASE_CALL), DEADLINE]);
+    ascending("a leader ends before the next begins", &[DEADLINE + ABORT, DURATION]);
+    let grace = after(include_str!("../install/workload.rs"), "\"terminationGracePeriodSeconds\": ");
+    ascending("the Lease is released at shutdown", &[REWIND_TIMEOUT, FINISH, FINISH + ATTEMPT, grace]);
+    ascending("a lost node differs from a busy server", &[CONNECT_ATTEMPT, CONNECT, BOUND]);
+    ascending("a silent server makes a pass slow", &[SLOW, BOUND]);
+}
