@@ -12,22 +12,27 @@ pub fn read(path: impl AsRef<Path>) -> String {
     fs::read_to_string(repository().join(path)).unwrap()
 }
 
-/// The paths of all Markdown files, relative to the repository. Hidden directories and build output are left out.
+/// The paths of all Markdown files.
 pub fn pages() -> Vec<PathBuf> {
-    let (mut pages, mut directories) = (Vec::new(), vec![PathBuf::new()]);
+    files("md")
+}
+
+/// The paths of all files of a type, relative to the repository. Hidden directories and build output are left out.
+pub fn files(ending: &str) -> Vec<PathBuf> {
+    let (mut files, mut directories) = (Vec::new(), vec![PathBuf::new()]);
     while let Some(directory) = directories.pop() {
         for entry in fs::read_dir(repository().join(&directory)).unwrap().map(Result::unwrap) {
             let name = entry.file_name().into_string().unwrap();
             let path = directory.join(&name);
             if entry.file_type().unwrap().is_dir() && !name.starts_with('.') && name != "target" {
                 directories.push(path);
-            } else if path.extension().is_some_and(|extension| extension == "md") {
-                pages.push(path);
+            } else if path.extension().is_some_and(|extension| extension == ending) {
+                files.push(path);
             }
         }
     }
-    pages.sort();
-    pages
+    files.sort();
+    files
 }
 
 /// A fenced code block.
