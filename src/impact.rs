@@ -234,13 +234,14 @@ fn pairs(children: &Children) -> BTreeSet<Part> {
 
 /// Describes for each shard the first parameter of PostgreSQL that changes, and counts the others.
 fn parameters(before: &Children, after: &Children) -> BTreeMap<ShardName, String> {
-    let old_parameters: BTreeMap<ShardName, &StringMap> =
-        before.shards.iter().map(|shard| (ShardName::of(&shard.spec), &shard.spec.parameters)).collect();
+    let old_specs: BTreeMap<ShardName, _> =
+        before.shards.iter().map(|shard| (ShardName::of(&shard.spec), &shard.spec)).collect();
     let mut changes = BTreeMap::new();
     for shard in &after.shards {
         let name = ShardName::of(&shard.spec);
-        let old = old_parameters.get(&name).copied();
-        if let Some(change) = old.and_then(|old| parameter_change(old, &shard.spec.parameters)) {
+        let Some(old) = old_specs.get(&name) else { continue };
+        let rules = (old.pg_hba != shard.spec.pg_hba).then(|| "pgHba".to_owned());
+        if let Some(change) = parameter_change(&old.parameters, &shard.spec.parameters).or(rules) {
             changes.insert(name, change);
         }
     }

@@ -2,11 +2,15 @@
 //!
 //! No statement contains a password, only its verifier. So passwords appear neither in logs nor in the views of PostgreSQL.
 
+pub mod further;
+
+mod groups;
 mod plan;
 mod protection;
 mod scram;
 
-pub use plan::{ACCESS, FoundRole, MONITOR, Membership, ROLES, RolePlan, WantedRole, plan, set_password};
+pub use groups::ACCESS;
+pub use plan::{FoundRole, MONITOR, Membership, ROLES, RolePlan, WantedRole, plan, set_password};
 pub use protection::{
     ARCHIVE_VOTES, HAS_REPLAYED, IS_NEW_COPY, POOLER, SEARCH_PATH, STILL_REPLAYING, pooler_password,
     pooler_role, protection, settings_of_superuser,

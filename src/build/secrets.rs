@@ -11,7 +11,7 @@ use kube::ResourceExt;
 use multigres_certs::SecretData;
 use multigres_crds::defaults;
 use multigres_crds::labels::{self, Labels};
-use multigres_crds::v1alpha1::{DatabaseRecord, MultiShard};
+use multigres_crds::v1alpha1::{DatabaseRecord, MultiShard, SecretMetadata};
 
 use self::login::Login;
 use super::object::metadata;
@@ -39,7 +39,9 @@ pub fn connection(
     authority: Option<&str>,
 ) -> Manifest {
     let data = Login { shard, record, role: SUPERUSER, password, authority }.of_superuser();
-    secret(shard, shard.spec.published_as().connection(), data).owned(Ownership::Dependent)
+    let data = data.into_iter().map(|(key, value)| (key.to_owned(), value.into_bytes()));
+    let secret = object(shard, shard.spec.published_as().connection(), data.collect());
+    with_metadata(secret, shard.spec.connection_secret.as_deref())
 }
 
 /// The Secret with the connection settings of a role.
@@ -55,6 +57,18 @@ pub fn role_connection(
     let mut secret = object(shard, shard.spec.published_as().role_connection(role), data.collect());
     secret.metadata.labels.get_or_insert_default().insert(labels::ROLE.to_owned(), role.to_owned());
     secret.type_ = Some(SERVICE_BINDING.to_owned());
+    let spec = shard.spec.all_roles().find(|spec| spec.name == role);
+    with_metadata(secret, spec.and_then(|spec| spec.connection_secret.as_deref()))
+}
+
+/// A connection Secret with the user's labels and annotations. The operator's own labels win.
+fn with_metadata(mut secret: Secret, custom: Option<&SecretMetadata>) -> Manifest {
+    let SecretMetadata { mut labels, annotations } = custom.cloned().unwrap_or_default();
+    labels.append(secret.labels_mut());
+    secret.metadata.labels = Some(labels);
+    if !annotations.is_empty() {
+        secret.annotations_mut().extend(annotations);
+    }
     Manifest::new(&secret).owned(Ownership::Dependent)
 }
 

@@ -36,7 +36,8 @@ pub fn restricted(before: &Children, after: &Children) -> Vec<Consequence> {
         let Some(new) = after.iter().find(|new| new.spec.database == old.spec.database) else { continue };
         let (old, new) = (&old.spec, &new.spec);
         revoked.extend(roles(old, new).into_iter().map(|line| (Disruption::Revoked, line)));
-        let changes = secrets(old, new).into_iter().chain(services(old, new));
+        let rules = (old.pg_hba != new.pg_hba).then(|| "pgHba: other rules decide who can log in".to_owned());
+        let changes = secrets(old, new).into_iter().chain(services(old, new)).chain(rules);
         lines.extend(changes.map(|change| format!("database {:?}: {change}", new.database)));
     }
     lines.into_iter().map(|line| (Disruption::ClientsRestricted, line)).chain(revoked).collect()
@@ -163,9 +164,13 @@ fn services(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
 fn roles(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
     let limit = |role: &DatabaseRole| role.connection_limit.unwrap_or(i32::MAX);
     let mut changes: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for was in old.roles() {
-        let change = match new.roles().iter().find(|role| role.name == was.name) {
+    for was in old.all_roles() {
+        let change = match new.all_roles().find(|role| role.name == was.name) {
             None => "no more logins",
+            Some(_) if old.further_database_of(&was.name) != new.further_database_of(&was.name) => {
+                "another database"
+            }
+            Some(is) if was.attributes.iter().any(|one| !is.attributes.contains(one)) => "fewer attributes",
             Some(is) if is_lower(was.access, is.access) => "fewer rights",
             Some(is) if limit(is) < limit(was) => "fewer connections",
             Some(_) => continue,
@@ -210,6 +215,22 @@ mod tests {
             children(&serde_json::from_value(cluster).unwrap())
         });
         restricted(&before, &after).into_iter().map(|(_, line)| line).collect()
+    }
+
+    #[test]
+    fn losses_of_the_roles_of_further_databases_are_told() {
+        let with = |database: &str, role: &str, attributes: &[&str]| {
+            let roles = json!([{"name": role, "access": "owner", "attributes": attributes}]);
+            json!({"furtherDatabases": [{"name": database, "roles": roles}], "pools": [{"cell": "a", "primary": {}}]})
+        };
+        for (new, loss) in [
+            (with("wiki", "other", &[]), "no more logins"),
+            (with("other", "web", &[]), "another database"),
+            (with("wiki", "web", &[]), "fewer attributes"),
+        ] {
+            let told = between("/databases/templates/0/spec", [with("wiki", "web", &["createdb"]), new]);
+            assert_eq!(told, [format!("database \"db\": {loss} for \"web\"")]);
+        }
     }
 
     #[test]

@@ -1,15 +1,17 @@
 //! Announces changes within a database, which no pod template shows.
 
+use std::collections::BTreeMap;
+
 use multigres_crds::resolve::Children;
-use multigres_crds::v1alpha1::{Extension, MultiShard, MultiShardSpec};
-use multigres_webhooks::report::quote;
+use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
+use multigres_webhooks::report::{quote, shorten};
 
 use super::{Consequence, Disruption};
 
 /// The consequence of a cutover.
 pub const CUTOVER: &str = "cutover: its source becomes read-only, and the sessions there end";
 
-/// Lists the consequences of imports, extensions and the retention of backups.
+/// Lists the consequences of imports, further databases, extensions and the retention of backups.
 pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
     let leads = |shard: &&MultiShard| shard.spec.leads_database();
     let before: Vec<&MultiShard> = before.shards.iter().filter(leads).collect();
@@ -33,23 +35,51 @@ pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
         if new.replace_lost_instances && !old.replace_lost_instances {
             tell(Disruption::GivenUp, "the volumes of lost instances are replaced from now on".to_owned());
         }
-        // An extension that exists stays in its schema.
-        let differs = |is: &&Extension| {
-            old.extensions.iter().all(|was| was.name != is.name || was.version != is.version)
-        };
-        for extension in new.extensions.iter().filter(differs) {
-            tell(Disruption::Extended, format!("extension {} is created or updated", quote(&extension.name)));
-        }
-        for extension in
-            old.extensions.iter().filter(|old| new.extensions.iter().all(|new| new.name != old.name))
-        {
-            tell(
-                Disruption::Released,
-                format!("extension {} stays, and is no longer updated", quote(&extension.name)),
-            );
+        for (kind, text) in further_databases(old, new).into_iter().chain(extensions(old, new)) {
+            tell(kind, text);
         }
     }
     lines
+}
+
+/// The further databases that come and go.
+fn further_databases(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<Consequence> {
+    let mut lines = Vec::new();
+    if old.further_databases.is_empty() && !new.further_databases.is_empty() {
+        lines.push((
+            Disruption::Extended,
+            "roles that you create with SQL from now on need GRANT CONNECT".to_owned(),
+        ));
+    }
+    for (with, without, kind, what) in
+        [(new, old, Disruption::Extended, "added"), (old, new, Disruption::Released, "locked and kept")]
+    {
+        let names = with.further_databases.iter().map(|further| further.name.as_str());
+        let names: Vec<&str> =
+            names.filter(|name| without.further_databases.iter().all(|other| other.name != *name)).collect();
+        if !names.is_empty() {
+            lines.push((kind, format!("further databases are {what}: {}", shorten(&names.join(", "), 50))));
+        }
+    }
+    lines
+}
+
+/// The extensions that come, go or get another version. One that exists stays in its schema.
+fn extensions(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<Consequence> {
+    let [old, new] = [old, new].map(|shard| {
+        let versions = shard.all_extensions().map(|(further, it)| ((further, it.name.as_str()), &it.version));
+        versions.collect::<BTreeMap<_, _>>()
+    });
+    let line = |&(further, name): &(Option<&str>, &str), what: &str| {
+        let place = further.map(|further| format!(" of {}", quote(further))).unwrap_or_default();
+        format!("extension {}{place} {what}", quote(name))
+    };
+    let changed = new.iter().filter(|&(key, version)| old.get(key) != Some(version));
+    let removed = old.keys().filter(|&key| !new.contains_key(key));
+    changed
+        .map(|(key, _)| (Disruption::Extended, line(key, "is created or updated")))
+        .chain(removed.map(|key| (Disruption::Released, line(key, "stays, and is no longer updated"))))
+        .collect()
 }
 
 /// The limits of the retention that become lower.

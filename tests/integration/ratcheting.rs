@@ -17,7 +17,7 @@ async fn stored(purpose: &str, cluster: &Value) -> Namespace<'static> {
 
 fn unsound() -> Value {
     let mut cluster = sound();
-    cluster["spec"]["databases"]["templates"][0]["name"] = json!("users-db");
+    cluster["spec"]["databases"]["templates"][0]["name"] = json!("users.db");
     entries(&mut cluster)[1]["cell"] = json!("zone-c");
     cluster
 }
@@ -31,7 +31,7 @@ async fn existing_errors_are_warnings() {
     cluster["spec"]["restartedAt"] = json!("2026-01-02T03:04:05Z");
     for clusters in [namespace.clusters().dry_run(), namespace.clusters()] {
         let answer = clusters.update_spec("sound", &cluster["spec"]).await.allowed();
-        answer.assert_warns("spec.databases.templates[0].name: \"users-db\" is not a valid database name");
+        answer.assert_warns("spec.databases.templates[0].name: \"users.db\" is not a valid database name");
         answer.assert_warns(
             "spec.databases.templates[0].spec.pools[1].cell: \"zone-c\" is not a cell of this cl",
         );
@@ -44,7 +44,7 @@ async fn changed_invalid_values_are_errors() {
     let clusters = namespace.clusters().dry_run();
     // The same error at another place.
     let mut cluster = unsound();
-    cluster["spec"]["databases"]["templates"][1]["name"] = json!("orders-db");
+    cluster["spec"]["databases"]["templates"][1]["name"] = json!("orders.db");
     let answer = clusters.update_spec("sound", &cluster["spec"]).await;
     answer.assert_invalid(&[
         ("Invalid", "spec.databases.templates[1].name", "is not a valid database name"),
@@ -71,7 +71,7 @@ async fn existing_errors_may_move_within_lists() {
     let mut cluster = unsound();
     cluster["spec"]["databases"]["templates"].as_array_mut().unwrap().reverse();
     let answer = namespace.clusters().update_spec("sound", &cluster["spec"]).await.allowed();
-    answer.assert_warns("spec.databases.templates[1].name: \"users-db\" is not a valid database name");
+    answer.assert_warns("spec.databases.templates[1].name: \"users.db\" is not a valid database name");
 }
 
 #[tokio::test]
@@ -93,7 +93,7 @@ async fn updates_of_terminating_objects_are_allowed() {
     clusters.merge("sound", json!({"metadata": {"finalizers": ["example.com/hold"]}})).await.allowed();
     clusters.delete("sound").await.allowed();
     let mut cluster = unsound();
-    cluster["spec"]["databases"]["templates"][1]["name"] = json!("orders-db");
+    cluster["spec"]["databases"]["templates"][1]["name"] = json!("orders.db");
     clusters.update_spec("sound", &cluster["spec"]).await.allowed();
     clusters.merge("sound", json!({"metadata": {"finalizers": null}})).await.allowed();
     namespace.clusters().create(&unsound()).await.assert_invalid(&[

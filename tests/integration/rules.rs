@@ -7,6 +7,7 @@ mod changes;
 pub mod children;
 mod documentation;
 mod imports;
+mod logins;
 mod naming;
 mod offline;
 mod parameters;
@@ -77,6 +78,7 @@ fn creations() -> impl Iterator<Item = &'static Case> {
         .chain(primaries::CASES)
         .chain(changes::CASES)
         .chain(imports::CASES)
+        .chain(logins::CASES)
 }
 
 pub fn sound() -> Value {

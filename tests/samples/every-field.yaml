@@ -1,4 +1,4 @@
-# Contains every field of the schema, together with every-option.yaml, proposal-cluster.yaml and
+# Contains every field of the schema, together with every-option.yaml, proposal-cluster.yaml, further-databases.yaml and
 # other-spellings.yaml.
 apiVersion: multigres.com/v1alpha1
 kind: MultigresCluster

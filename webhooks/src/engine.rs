@@ -4,6 +4,7 @@
 //! are the result. [`crate::judge`] selects the rules.
 
 pub mod child;
+pub(crate) mod contents;
 pub(crate) mod fields;
 pub mod findings;
 pub(crate) mod pods;

@@ -23,6 +23,7 @@ mod etcd_members;
 mod etcd_version;
 mod extensions;
 mod forced_rollouts;
+mod further_databases;
 mod ignored_settings;
 mod images;
 mod immutable;
@@ -38,6 +39,7 @@ mod observability;
 mod open_gateways;
 mod own_images;
 mod parameters;
+mod pg_hba;
 mod pools;
 mod postgres_sizes;
 mod postgres_version;
@@ -198,6 +200,8 @@ pub const RULES: &[Rule] = &[
     parameters::P08,
     logins::L01,
     logins::L02,
+    further_databases::L06,
+    pg_hba::L07,
 ];
 
 /// All rules about requests. They look at more than the spec.
@@ -239,6 +243,7 @@ pub const WARNINGS: &[Rule] = &[
     restores::W41,
     parameters::W39,
     connection_limits::L05,
+    pg_hba::L08,
     backups::W40,
     resources::W20,
     schedules::B06,

@@ -27,7 +27,7 @@ pub enum ObjectOrigin {
     Cell { cell: usize },
     /// A database.
     Database { database: usize },
-    /// A role of a database.
+    /// A role of a database, or of one of its further databases.
     Role { database: usize, role: usize },
     /// A table group.
     TableGroup { database: usize, group: usize },
@@ -209,7 +209,7 @@ fn each_of_database(
     let has_units = default_database(spec).is_some();
     if !has_units || has_default_shard(&template.spec) {
         f(ObjectOrigin::Database { database }, "Secret", &names::connection(cluster, &template.name));
-        for (role, DatabaseRole { name, .. }) in template.spec.roles.iter().enumerate() {
+        for (role, DatabaseRole { name, .. }) in template.spec.all_roles().enumerate() {
             let secret = names::role_connection(cluster, &template.name, name);
             f(ObjectOrigin::Role { database, role }, "Secret", &secret);
         }
@@ -230,7 +230,7 @@ fn each_of_database(
         if has_units && !shard.is_default() {
             has_map = true;
             f(ObjectOrigin::TableGroup { database, group }, "Secret", &shard.connection());
-            for (role, DatabaseRole { name, .. }) in template.spec.roles.iter().enumerate() {
+            for (role, DatabaseRole { name, .. }) in template.spec.all_roles().enumerate() {
                 f(ObjectOrigin::Role { database, role }, "Secret", &shard.role_connection(name));
             }
         }

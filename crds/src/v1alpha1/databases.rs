@@ -8,6 +8,7 @@ use super::backup::{Backup, RestoreFrom};
 use super::common::*;
 use super::connection::{Connection, PrimaryService};
 use super::import::ImportFrom;
+use super::logins::{HbaRule, RoleAttribute, SecretMetadata};
 use super::pods::*;
 use super::postgresql::{Extension, Initdb, PostgresqlSettings};
 use super::primaries::PrimaryPreference;
@@ -95,7 +96,7 @@ impl DatabaseImages {
 /// Template of a database.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DatabaseTemplate {
-    /// Name of the database, an unquoted PostgreSQL identifier, unique in the cluster.
+    /// Name of the database in PostgreSQL, unique in the cluster.
     #[schemars(length(max = 63))]
     pub name: String,
     /// The database's settings.
@@ -142,6 +143,20 @@ pub struct DatabaseTemplateSpec {
     #[schemars(length(max = 50))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub extensions: Vec<Extension>,
+    /// Further databases on the same instances, which only direct clients reach. One that is removed from the list is not
+    /// dropped, but its roles can no longer log in.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 50))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
+    pub further_databases: Vec<FurtherDatabase>,
+    /// Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
+    /// password is enough. A change restarts the instances one at a time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub pg_hba: Vec<HbaRule>,
+    /// Labels and annotations of the superuser's connection Secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connection_secret: Option<Box<SecretMetadata>>,
     /// Deletes the data volume of an instance that can no longer follow the primary, and restores a new one from
     /// the backup. This happens to one instance at a time, and only if a rewind did not help, and the primary and
     /// another instance have every commit. Only unacknowledged writes are lost. Default: false.
@@ -180,6 +195,24 @@ pub struct DatabaseTemplateSpec {
     pub table_groups: Vec<TableGroup>,
 }
 
+/// A database that shares the PostgreSQL of another one.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
+pub struct FurtherDatabase {
+    /// Name of the database in PostgreSQL.
+    #[schemars(length(max = 63))]
+    pub name: String,
+    /// Roles that can connect only to this database, each with a connection Secret.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 10))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
+    pub roles: Vec<DatabaseRole>,
+    /// Extensions that the operator creates and updates in this database.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 50))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
+    pub extensions: Vec<Extension>,
+}
+
 /// Connections to PostgreSQL without a gateway.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DirectAccess {
@@ -193,11 +226,18 @@ pub struct DirectAccess {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DatabaseRole {
-    /// Name of the role, an unquoted PostgreSQL identifier, unique in the database.
+    /// Name of the role, unique among the databases on the same instances.
     #[schemars(length(max = 63))]
     pub name: String,
     /// `owner` creates and changes tables, `readWrite` reads and writes them, and `readOnly` only reads them.
     pub access: RoleAccess,
+    /// Attributes of the role in PostgreSQL. The owners of a database share theirs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 3))]
+    pub attributes: Vec<RoleAttribute>,
+    /// Labels and annotations of the connection Secret of this role.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connection_secret: Option<Box<SecretMetadata>>,
     /// The password. Default: a random one, which only the connection Secret has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_secret_ref: Option<SecretKeyReference>,

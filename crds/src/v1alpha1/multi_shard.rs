@@ -10,9 +10,10 @@ use serde::{Deserialize, Serialize};
 use super::backup::{Backup, RestoreClaim, RestoreFrom, RestoreRepository, S3Backup};
 use super::common::*;
 use super::connection::{Connection, PrimaryService};
-use super::databases::{DatabaseRole, PoolType};
+use super::databases::{DatabaseRole, FurtherDatabase, PoolType};
 use super::gateway::GatewayTls;
 use super::import::{ImportFrom, ImportStatus};
+use super::logins::{HbaRule, SecretMetadata};
 use super::pods::*;
 use super::postgresql::{Extension, Initdb};
 use super::primaries::{PrimaryPreference, Switchover, SwitchoverStatus};
@@ -102,6 +103,20 @@ pub struct MultiShardSpec {
     #[schemars(length(max = 50))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub extensions: Vec<Extension>,
+    /// Further databases on the same instances, which only direct clients reach. One that is removed from the list is not
+    /// dropped, but its roles can no longer log in.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 50))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
+    pub further_databases: Vec<FurtherDatabase>,
+    /// Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
+    /// password is enough. A change restarts the instances one at a time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub pg_hba: Vec<HbaRule>,
+    /// Labels and annotations of the superuser's connection Secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connection_secret: Option<Box<SecretMetadata>>,
     /// Retention of data and backup volumes.
     #[serde(default)]
     pub persistent_volume_claim_retention_policy: RetentionPolicy,
@@ -209,36 +224,6 @@ impl MultiShardSpec {
     pub fn place_of(&self, pod: &str) -> Option<(&ShardPool, i32)> {
         let (set, ordinal) = pod.rsplit_once('-')?;
         Some((self.pools.iter().find(|pool| self.names().pool(&pool.name) == set)?, ordinal.parse().ok()?))
-    }
-
-    /// The roles for applications.
-    pub fn roles(&self) -> &[DatabaseRole] {
-        self.database_record.as_ref().map_or(&[], |record| &record.roles)
-    }
-
-    /// The `connection` that a role has or inherits. None for a stored cluster that has not chosen one.
-    pub fn connection_of(&self, role: &str) -> Option<Connection> {
-        self.roles().iter().find(|own| own.name == role).and_then(|own| own.connection).or(self.connection)
-    }
-
-    /// True if the shard serves applications without a gateway: it has Services, TLS and connections for them.
-    pub fn is_direct(&self) -> bool {
-        self.primary_service.is_some() || Connection::Direct.is_used(self.connection, self.roles())
-    }
-
-    /// True if clients may connect to the instances.
-    pub fn has_direct_access(&self) -> bool {
-        self.direct_access.is_some() || self.is_direct()
-    }
-
-    /// True if the operator issues the certificate that PostgreSQL presents to clients.
-    pub fn has_issued_certificate(&self) -> bool {
-        self.is_direct() && self.certificate().is_none()
-    }
-
-    /// The user's Secret with the certificate that PostgreSQL presents to clients.
-    pub fn certificate(&self) -> Option<&LocalObjectReference> {
-        Some(&self.direct_access.as_ref()?.tls.as_ref()?.secret_ref)
     }
 }
 
@@ -462,7 +447,7 @@ pub struct MultiShardStatus {
     pub import: Option<ImportStatus>,
     /// Roles for applications and for the PostgreSQL exporter that can log in.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 101))]
+    #[schemars(length(max = 1101))]
     pub roles: Vec<String>,
     /// Version of the password Secret for which pods are replaced. Absent until a changed password needs new pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]

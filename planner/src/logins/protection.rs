@@ -46,16 +46,18 @@ const SETTINGS: [(&str, &str); 14] = [
     ("idle_in_transaction_session_timeout", "0"),
 ];
 
-/// Statements that give a shard the settings of its superuser, the role of its poolers, and its guard. They write nothing
-/// if it has these.
+/// Statements that give a shard the settings of its superuser, the isolation of its databases, the role of its poolers,
+/// and its guard. They write nothing if it has these.
 pub fn protection(shard: &MultiShardSpec) -> String {
     let of_poolers = if shard.pods.has(Feature::PoolerRole) {
         vec![pooler_role(), votes()]
     } else {
         vec![pooler_password()]
     };
-    let statements =
-        [settings_of_superuser(&shard.parameters)].into_iter().chain(of_poolers).chain(guard(shard));
+    let statements = [settings_of_superuser(&shard.parameters), block(include_str!("isolation.sql"))]
+        .into_iter()
+        .chain(of_poolers)
+        .chain(guard(shard));
     statements.collect::<Vec<_>>().join(";\n")
 }
 
@@ -89,7 +91,7 @@ fn votes() -> String {
     block(&votes.replace(":has_replayed", HAS_REPLAYED).replace(":is_new_copy", IS_NEW_COPY))
 }
 
-fn block(code: &str) -> String {
+pub(super) fn block(code: &str) -> String {
     format!("set local search_path = {SEARCH_PATH};\ndo {}", escape_literal(code))
 }
 

@@ -3,6 +3,8 @@ select coalesce(pg_catalog.json_agg(pg_catalog.json_build_object(
   'name', rolname,
   'superuser', rolsuper,
   'login', rolcanlogin,
+  'attributes', pg_catalog.array_remove(array[case when rolcreatedb then 'createdb' end,
+    case when rolreplication then 'replication' end, case when rolbypassrls then 'bypassrls' end], null),
   'limit', rolconnlimit,
   'verifier', rolpassword,
   'comment', pg_catalog.shobj_description(found.oid, 'pg_authid'),

@@ -44,16 +44,17 @@ follow_as_the_pooler() {
     fi
 }
 
+# $1: the file with the rules of the user.
 access_rules() {
     # Only the containers of PostgreSQL and of the pooler reach the socket. So these need no restart for a new password.
     [ -z "${POOLER_ROLE:-}" ] || echo "local all postgres,$POOLER_ROLE trust"
     # With a user's certificate, other pods must use TLS, as at a gateway. Standbys do whenever it is offered. The exporter
     # connects from the same pod, without it.
     if [ -f /etc/multigres/tls/tls.key ]; then
-        sed 's/^host /hostssl /' "$directory/pg_hba_template.conf"
+        sed '/ reject$/!s/^host /hostssl /' "$1" "$directory/pg_hba_template.conf"
         printf 'host all all %s scram-sha-256\n' 127.0.0.1/32 ::1/128
     else
-        cat "$PGDATA/pg_hba.conf"
+        cat "$1" "$PGDATA/pg_hba.conf"
     fi
 }
 
@@ -69,7 +70,7 @@ can_wait_for_standby() {
 keep_clients_out() {
     rules=$VOLUME/pg_hba.conf
     mv "$rules" "$rules.open"
-    { echo "# start $$" && sed "s/^\([a-z]*\)  *all  *[^ ]*/\1 all $POOLER_ROLE/" "$rules.open"; } >"$rules"
+    { echo "# start $$" && access_rules /dev/null | sed "s/^\([a-z]*\)  *all  *[^ ]*/\1 all $POOLER_ROLE/"; } >"$rules"
     while grep -qxF "# start $$" "$rules"; do
         if psql -Xw -h "$VOLUME/pg_sockets" -U "$POOLER_ROLE" -d postgres -c "do '
             declare written pg_lsn := pg_current_wal_flush_lsn();
@@ -113,7 +114,9 @@ if [ "$1" = start ]; then
         [ ! -f "$tls.key" ] || set -- "$@" -o "-c ssl=on -c ssl_cert_file=$tls.crt -c ssl_key_file=$tls.key"
     done
     if [ -n "${POOLER_ROLE:-}" ] || [ -f /etc/multigres/tls/tls.key ]; then
-        access_rules >"$VOLUME/pg_hba.conf"
+        own_rules=$directory/pg_hba_own.conf
+        [ -f "$own_rules" ] || own_rules=/dev/null
+        access_rules "$own_rules" >"$VOLUME/pg_hba.conf"
         if can_wait_for_standby; then keep_clients_out; fi
         set -- "$@" -o "-c hba_file=$VOLUME/pg_hba.conf"
     fi

@@ -57,17 +57,17 @@ impl Login<'_> {
 
     /// The keys of an application's Secret.
     pub fn of_role(&self) -> Keys {
-        let (mut keys, server, database) = (self.common(), self.server(), &self.shard.spec.database);
+        let (mut keys, server, database) = (self.common(), self.server(), self.database());
         let jdbc_uri =
             |server: &Server| self.jdbc_uri(&server.address(), server.demands_tls, server.for_jdbc);
         let sslmode = if server.demands_tls || self.is_direct() { "require" } else { "prefer" };
         keys.extend([
             ("type", "postgresql".to_owned()),
-            ("database", database.clone()),
+            ("database", database.to_owned()),
             ("sslmode", sslmode.to_owned()),
             ("jdbcUri", jdbc_uri(&server)),
         ]);
-        keys.extend(self.is_direct().then(|| ("jdbcUriGateway", jdbc_uri(&self.gateway()))));
+        keys.extend(self.names_gateway_too().then(|| ("jdbcUriGateway", jdbc_uri(&self.gateway()))));
         if let Some(password) = self.password {
             let escaped = password.replace('\\', r"\\").replace(':', r"\:");
             keys.insert("pgpass", format!("{}:{database}:{}:{escaped}\n", server.address(), self.role));
@@ -87,8 +87,10 @@ impl Login<'_> {
             keys.extend(server.reads.as_ref().map(|address| (reads, uri_of(address))));
         };
         add(self.server(), ["host", "port", "uri", "uri_ro"]);
-        if self.is_direct() {
+        if self.names_gateway_too() {
             add(self.gateway(), ["host_gateway", "port_gateway", "uri_gateway", "uri_ro_gateway"]);
+        }
+        if self.is_direct() {
             keys.extend(self.authority.map(|authority| ("ca.crt", authority.to_owned())));
         }
         keys.extend(self.password.map(|password| ("password", password.to_owned())));
@@ -106,6 +108,15 @@ impl Login<'_> {
             );
         }
         keys
+    }
+
+    fn database(&self) -> &str {
+        self.shard.spec.further_database_of(self.role).unwrap_or(&self.shard.spec.database)
+    }
+
+    /// True for a direct role of the main database, the only one that gateways serve.
+    fn names_gateway_too(&self) -> bool {
+        self.is_direct() && self.shard.spec.further_database_of(self.role).is_none()
     }
 
     fn is_direct(&self) -> bool {
@@ -146,16 +157,13 @@ impl Login<'_> {
 
     fn uri(&self, hosts: &str, demands_tls: bool, parameter: Option<&str>) -> String {
         let (password, parameters) = (self.password_after(":"), self.parameters('?', demands_tls, parameter));
-        format!("postgresql://{}{password}@{hosts}/{}{parameters}", self.role, self.shard.spec.database)
+        format!("postgresql://{}{password}@{hosts}/{}{parameters}", self.role, self.database())
     }
 
     fn jdbc_uri(&self, hosts: &str, demands_tls: bool, parameter: Option<&str>) -> String {
         let (password, parameters) =
             (self.password_after("&password="), self.parameters('&', demands_tls, parameter));
-        format!(
-            "jdbc:postgresql://{hosts}/{}?user={}{password}{parameters}",
-            self.shard.spec.database, self.role
-        )
+        format!("jdbc:postgresql://{hosts}/{}?user={}{password}{parameters}", self.database(), self.role)
     }
 
     /// `sslmode` and a further parameter. No `sslmode` suits all drivers unless they trust the certificate.

@@ -50,6 +50,12 @@ pub struct Args {
 pub async fn run(session: &Session, args: &Args) -> Exit {
     let old = session.cluster(&args.source.cluster).await?;
     let database = args.source.database_of(&old)?;
+    ensure!(
+        old.spec.database(&database).is_none_or(|template| template.spec.further_databases.is_empty()),
+        "database {} has furtherDatabases, which an upgrade would leave behind; create a cluster with the new image, and \
+         copy each database with pg_dump",
+        quote(&database)
+    );
     let name = args.to.clone().unwrap_or_else(|| new_name(&old.name_any(), &args.image));
     let from = ImportFrom {
         method: Some(ImportMethod::Logical),

@@ -173,9 +173,10 @@ pub const CASES: &[Case] = &[
         )],
     ),
     ("C07", |c| database(c, 0)["name"] = json!("users_db"), &[]),
+    ("C07", |c| database(c, 0)["name"] = json!("users-db"), &[]),
     (
         "C07",
-        |c| database(c, 0)["name"] = json!("users-db"),
+        |c| database(c, 0)["name"] = json!("users.db"),
         &[("Invalid", "spec.databases.templates[0].name", "is not a valid database name")],
     ),
     (
@@ -247,14 +248,14 @@ pub const CASES: &[Case] = &[
         "L01",
         |c| {
             database(c, 0)["spec"]["roles"] = json!([
-                {"name": "app-1", "access": "readWrite"}, {"name": "postgres", "access": "owner"},
+                {"name": "app.1", "access": "readWrite"}, {"name": "postgres", "access": "owner"},
             ]);
         },
         &[
             (
                 "Invalid",
                 "spec.databases.templates[0].spec.roles[0].name",
-                "\"app-1\" is not a valid role name; use at most 63 lowercase letters, digits and '_'",
+                "\"app.1\" is not a valid role name; use at most 63 lowercase letters, digits, '_' and '-'",
             ),
             (
                 "Invalid",

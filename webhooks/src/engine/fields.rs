@@ -8,13 +8,14 @@ mod tests;
 
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use multigres_crds::v1alpha1::{
-    Backup, Container, DatabaseImages, DatabaseRole, GatewayService, GatewayTls, ImportFrom,
-    LocalObjectReference, NetworkPolicySettings, Observability, Placement, PodObservability, PrimaryService,
-    ResolvedContainer, ResourceRequirements, RestoreFrom, S3Backup, SecretKeyReference, StringMap,
-    TopologyTls, Unit, VolumeClaimTemplate,
+    Backup, Container, DatabaseImages, GatewayService, GatewayTls, ImportFrom, LocalObjectReference,
+    NetworkPolicySettings, Observability, Placement, PodObservability, PrimaryService, ResolvedContainer,
+    ResourceRequirements, RestoreFrom, S3Backup, SecretKeyReference, SecretMetadata, StringMap, TopologyTls,
+    Unit, VolumeClaimTemplate,
 };
 
 use crate::document::path::{Path, PathSet};
+use crate::engine::contents::Contents;
 use crate::engine::findings::{Findings, Reporter};
 use crate::engine::pods::{Pods, pods};
 use crate::engine::view::View;
@@ -96,7 +97,7 @@ blocks! {
     bucket: Bucket(S3Backup),
     /// The backup from which a database is created.
     restore: Restore(RestoreFrom),
-    /// Labels of pods, in addition to the operator's own.
+    /// Labels of pods or Secrets, in addition to the operator's own.
     labels: Labels(StringMap),
     /// Labels of a PodMonitor, in addition to the operator's own.
     monitor_labels: MonitorLabels(StringMap),
@@ -262,7 +263,7 @@ fn databases<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
         if let Some(password) = &spec.password_secret_ref {
             secret_key(&path.field("passwordSecretRef"), password, visit);
         }
-        roles(&path.field("roles"), &spec.roles, visit);
+        contents(&Contents::of(database.template), &path, visit);
     });
     view.each_written(|path, pool| {
         let containers: [(&str, Option<&Container>); 3] = [
@@ -458,11 +459,21 @@ pub(super) fn pod_observability<'a>(
     }
 }
 
-pub(super) fn roles<'a>(list: &Path<'_>, roles: &'a [DatabaseRole], visit: Visit<'_, 'a>) {
-    for (index, role) in roles.iter().enumerate() {
+pub(super) fn contents<'a>(of: &Contents<'a>, spec: &Path<'_>, visit: Visit<'_, 'a>) {
+    metadata(spec, of.secret, visit);
+    of.each_further(spec, |path, further| visit(&path.field("name"), Field::DatabaseName(&further.name)));
+    of.each_role(spec, |path, role, _| {
+        metadata(path, role.connection_secret.as_deref(), visit);
         if let Some(password) = &role.password_secret_ref {
-            secret_key(&list.item(index, &role.name).field("passwordSecretRef"), password, visit);
+            secret_key(&path.field("passwordSecretRef"), password, visit);
         }
+    });
+}
+
+fn metadata<'a>(parent: &Path<'_>, secret: Option<&'a SecretMetadata>, visit: Visit<'_, 'a>) {
+    if let Some(secret) = secret {
+        visit(&parent.field("connectionSecret.labels"), Field::Labels(&secret.labels));
+        visit(&parent.field("connectionSecret.annotations"), Field::Annotations(&secret.annotations));
     }
 }
 

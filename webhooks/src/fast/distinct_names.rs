@@ -18,7 +18,7 @@ pub(crate) fn has_distinct_names(view: &View<'_>) -> bool {
         && are_distinct(view.databases.iter().map(|database| &*database.template.name))
         && databases.all(|database| {
             let (name, mut groups) = (&*database.template.name, database.groups.iter());
-            let mut roles = database.template.spec.roles.iter().map(|role| &*role.name);
+            let mut roles = database.template.spec.all_roles().map(|role| &*role.name);
             !name.contains('-')
                 && are_distinct(roles.clone())
                 && roles.all(|role| !role.contains('-'))

@@ -5,9 +5,11 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use multigres_crds::resolve::{ObjectOrigin, TableGroupSource, backup_location, each_object};
-use multigres_crds::v1alpha1::{Backup, DatabaseTemplate};
+use multigres_crds::v1alpha1::{Backup, DatabaseTemplate, StringMap};
+use multigres_crds::{labels, names};
 
 use crate::document::path::{FieldPath, Path};
+use crate::engine::contents::Contents;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{CELLS, View};
@@ -58,6 +60,39 @@ rule!(
 );
 
 fn own_names(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    names_of_objects(cx, report);
+    names_of_retained_volumes(cx, report);
+}
+
+/// The database `b-c` of the cluster `a` would get the volumes that the database `c` of a cluster `a-b` has left.
+fn names_of_retained_volumes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    let (namespace, own) = cx.new.identity();
+    cx.new.each_database(|path, database| {
+        let name = &database.template.name;
+        let is_kept = || cx.old.as_ref().is_some_and(|old| old.spec().database(name).is_some());
+        if !(own.contains('-') || name.contains('-')) || is_kept() {
+            return;
+        }
+        let joined = format!("{own}-{name}");
+        for (at, _) in joined.match_indices('-').filter(|(at, _)| *at != own.len()) {
+            let (cluster, other) = (&joined[..at], &joined[at + 1..]);
+            let of = [(labels::CLUSTER, cluster), (labels::DATABASE, other)];
+            let of = StringMap::from(of.map(|(key, value)| (key.to_owned(), value.to_owned())));
+            if matches!(cx.lookup.claims(namespace, &of), Known::Yes(claims) if !claims.is_empty())
+                && names::base(&[cluster, other]) == joined
+            {
+                let message = format!(
+                    "database {} of cluster {} has volumes with the same names; choose another name",
+                    quote(other),
+                    quote(cluster)
+                );
+                report.error(&path.field("name"), Reason::Duplicate, name, message);
+            }
+        }
+    });
+}
+
+fn names_of_objects(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let mut others = neighbors(cx);
     others.retain(|other| cx.new.footprint().may_share_names(&other.footprint));
     if others.is_empty() && has_distinct_names(&cx.new) {
@@ -189,12 +224,15 @@ fn place(view: &View<'_>, source: ObjectOrigin) -> (Vec<String>, FieldPath) {
 /// Like [`place`], for a role of a database.
 fn place_of_role(view: &View<'_>, database: usize, role: usize) -> (Vec<String>, FieldPath) {
     let Some(database) = view.databases.get(database) else { return (Vec::new(), FieldPath::default()) };
-    let DatabaseTemplate { name, spec } = database.template;
-    let role_name = spec.roles.get(role).map_or("", |role| &role.name);
-    let template = database.path();
-    let list = template.field("spec.roles");
-    let names = ["database", name.as_str(), "role", role_name].map(str::to_owned);
-    (names.into(), FieldPath::from(&list.item(role, role_name).field("name")))
+    let (mut index, mut found) = (0, (Vec::new(), FieldPath::default()));
+    Contents::of(database.template).each_role(&database.path().field("spec"), |path, other, _| {
+        if index == role {
+            let names = ["database", database.template.name.as_str(), "role", other.name.as_str()];
+            found = (names.map(str::to_owned).into(), FieldPath::from(&path.field("name")));
+        }
+        index += 1;
+    });
+    found
 }
 
 #[cfg(test)]
@@ -204,7 +242,7 @@ mod tests {
     use super::*;
     use crate::engine::testing::{create, found};
     use crate::knowledge::footprint::Neighbors;
-    use crate::knowledge::lookup::Lookup;
+    use crate::knowledge::lookup::{Claim, Lookup};
     use crate::testing::{Edit, FULL, SHORT, edit, edited, small};
 
     struct Others(Neighbors);
@@ -237,6 +275,21 @@ mod tests {
     fn of_cell(address: &str, root: &str) -> Vec<Edit> {
         let external = json!({"external": {"address": address, "rootPath": root}});
         vec![edit("/spec/cells/templates/0", "/spec", json!({"topoServer": external}))]
+    }
+
+    #[test]
+    fn a_hyphen_does_not_lead_to_the_volumes_of_another_cluster() {
+        struct Retained;
+        impl Lookup for Retained {
+            fn claims(&self, _: &str, of: &StringMap) -> Known<Vec<Claim>> {
+                let is_there = of[labels::CLUSTER] == "c-eu" && of[labels::DATABASE] == "orders";
+                Known::Yes(is_there.then(Claim::default).into_iter().collect())
+            }
+        }
+        let named =
+            |name: &str| found("C20", &edited(small(), &[edit(FULL, "/name", json!(name))]), None, &Retained);
+        assert_eq!(named("eu-orders"), ["Duplicate spec.databases.templates[1].name"]);
+        assert!(named("us-orders").is_empty());
     }
 
     #[test]

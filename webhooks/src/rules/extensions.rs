@@ -29,9 +29,13 @@ rule!(
 fn doubtful_extensions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     for database in cx.new.databases.iter().filter(|_| manages_databases(&cx.new)) {
         let DatabaseTemplate { name, spec } = database.template;
-        for extension in &spec.extensions {
+        for (further, extension) in spec.all_extensions() {
             let mut warn = |problem: &str| {
-                report.warn(format!("{}: extension {} {problem}", quote(name), quote(&extension.name)));
+                report.warn(format!(
+                    "{}: extension {} {problem}",
+                    quote(further.unwrap_or(name)),
+                    quote(&extension.name)
+                ));
             };
             let mut pools = database.groups.iter().flat_map(|group| &group.pools);
             let absent =
@@ -45,7 +49,10 @@ fn doubtful_extensions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             }
             let old = cx.old.as_ref().filter(|old| old.may_have_data(name));
             let Some(former) = old.and_then(|old| old.spec().database(name)) else { continue };
-            let Some(before) = former.spec.extensions.iter().find(|other| other.name == extension.name)
+            let Some((_, before)) = former
+                .spec
+                .all_extensions()
+                .find(|(place, other)| *place == further && other.name == extension.name)
             else {
                 continue;
             };

@@ -52,7 +52,7 @@ pub(super) fn is_importing(cluster: &MultigresCluster, database: &str) -> bool {
     import.is_some_and(|import| !import.step.is_final())
 }
 
-fn is_sharded(groups: &[TableGroupSource<'_>]) -> bool {
+pub(super) fn is_sharded(groups: &[TableGroupSource<'_>]) -> bool {
     groups.len() > 1 || groups.iter().any(|group| group.shards > 1)
 }
 

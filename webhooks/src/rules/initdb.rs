@@ -9,6 +9,7 @@ use self::names::{DEFAULT_LOCALE, USUAL_LOCALES, WITHOUT_ICU, plain};
 pub(super) use self::settings::Settings;
 use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
+use crate::engine::contents::Contents;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::report::{Reason, quote};
@@ -24,12 +25,18 @@ fn well_formed(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     cx.new.each_database(|path, database| {
         let spec = &database.template.spec;
         check(&path.field("spec"), spec.initdb.as_deref(), &spec.extensions, report);
+        Contents::of(database.template).each_further(&path.field("spec"), |path, further| {
+            check(path, None, &further.extensions, report);
+        });
     });
 }
 
 fn well_formed_in_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(spec) = cx.new.spec {
         check(&Path::new("spec"), spec.initdb.as_deref(), &spec.extensions, report);
+        Contents::of_shard(spec).each_further(&Path::new("spec"), |path, further| {
+            check(path, None, &further.extensions, report);
+        });
     }
 }
 

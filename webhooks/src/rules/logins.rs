@@ -9,6 +9,7 @@ use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, DatabaseRole, DatabaseTempl
 
 use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
+use crate::engine::contents::Contents;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::report::{Reason, and_more, quote};
@@ -21,41 +22,39 @@ const RESERVED: [&str; 4] = ["multigres", "none", "postgres", "public"];
 const RESERVED_PREFIXES: [&str; 2] = ["pg_", "multigres_"];
 
 rule!(
-    /// A role name has lowercase letters, digits and '_', since it is a label value too, and is not reserved by PostgreSQL or Multigres.
+    /// A role name has lowercase letters, digits, '_' and '-', since it is a label value too, and is not reserved by PostgreSQL or Multigres.
     L01 = cluster: role_names, child: role_names_of_child
 );
 
 fn role_names(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     cx.new.each_database(|path, database| {
-        check_names(&path.field("spec.roles"), &database.template.spec.roles, report);
+        check_names(&path.field("spec"), &Contents::of(database.template), report);
     });
 }
 
 fn role_names_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    if let ChildSpec::MultiShard(spec) = cx.new.spec
-        && let Some(record) = &spec.database_record
-    {
-        check_names(&Path::new("spec.databaseRecord.roles"), &record.roles, report);
+    if let ChildSpec::MultiShard(spec) = cx.new.spec {
+        check_names(&Path::new("spec"), &Contents::of_shard(spec), report);
     }
 }
 
-fn check_names(list: &Path<'_>, roles: &[DatabaseRole], report: &mut Reporter<'_>) {
-    for (index, DatabaseRole { name, .. }) in roles.iter().enumerate() {
+fn check_names(spec: &Path<'_>, contents: &Contents<'_>, report: &mut Reporter<'_>) {
+    contents.each_role(spec, |path, DatabaseRole { name, .. }, _| {
         let is_reserved = RESERVED.contains(&name.as_str())
             || RESERVED_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
         let message = if is_reserved {
             format!("{} is reserved by PostgreSQL or Multigres; choose another name", quote(name))
-        } else if is_identifier(name, 63, |c| c == '_') {
-            continue;
+        } else if is_identifier(name, 63) {
+            return;
         } else {
             format!(
-                "{} is not a valid role name; use at most 63 lowercase letters, digits and '_', begin with a letter, and do \
-                 not end with '_'",
+                "{} is not a valid role name; use at most 63 lowercase letters, digits, '_' and '-', begin with a letter, \
+                 and end with a letter or digit",
                 quote(name)
             )
         };
-        report.error(&list.item(index, name).field("name"), Reason::Invalid, name, message);
-    }
+        report.error(&path.field("name"), Reason::Invalid, name, message);
+    });
 }
 
 rule!(
@@ -86,7 +85,7 @@ fn secrets_of_superusers(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let Some(secret) = secret else { return };
         let is_of = |shard: names::Shard<'_>| {
             secret.name == shard.connection()
-                || spec.roles.iter().any(|role| secret.name == shard.role_connection(&role.name))
+                || spec.all_roles().any(|role| secret.name == shard.role_connection(&role.name))
         };
         let default = names::Shard { cluster, database: name, table_group: TABLE_GROUP, shard: ALL_KEYS };
         let is_of_unit = |unit: &Unit| unit.database == *name && is_of(unit.names(cluster));
@@ -98,7 +97,7 @@ fn secrets_of_superusers(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 fn secrets_of_roles(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let mut roles = cx.new.databases.iter().flat_map(|database| &database.template.spec.roles);
+    let mut roles = cx.new.databases.iter().flat_map(|database| database.template.spec.all_roles());
     if roles.all(|role| role.password_secret_ref.is_none()) {
         return;
     }
@@ -109,16 +108,14 @@ fn secrets_of_roles(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         }
     });
     cx.new.each_database(|path, database| {
-        let list = path.field("spec.roles");
-        for (index, role) in database.template.spec.roles.iter().enumerate() {
-            let Some(secret) = role.password_secret_ref.as_ref().filter(|secret| own.contains(&secret.name))
-            else {
-                continue;
-            };
-            let path = list.item(index, &role.name);
-            let path = path.field("passwordSecretRef.name");
-            report.error(&path, Reason::Invalid, &secret.name, own_secret(&secret.name));
-        }
+        Contents::of(database.template).each_role(&path.field("spec"), |path, role, _| {
+            if let Some(secret) =
+                role.password_secret_ref.as_ref().filter(|secret| own.contains(&secret.name))
+            {
+                let path = path.field("passwordSecretRef.name");
+                report.error(&path, Reason::Invalid, &secret.name, own_secret(&secret.name));
+            }
+        });
     });
 }
 
@@ -130,11 +127,12 @@ rule!(
 fn locked_roles(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let Some(old) = cx.old.as_ref().filter(|_| manages_databases(&cx.new)) else { return };
     cx.new.each_kept_database(old, |path, database, before| {
-        let roles = &database.template.spec.roles;
-        let is_removed = |role: &&DatabaseRole| roles.iter().all(|kept| kept.name != role.name);
-        let removed: Vec<&DatabaseRole> = before.template.spec.roles.iter().filter(is_removed).collect();
-        let Some((first, others)) = removed.split_first().filter(|_| cx.new.knows(&path.field("spec.roles")))
-        else {
+        let spec = &database.template.spec;
+        let is_known =
+            cx.new.knows(&path.field("spec.roles")) && cx.new.knows(&path.field("spec.furtherDatabases"));
+        let is_removed = |role: &&DatabaseRole| spec.all_roles().all(|kept| kept.name != role.name);
+        let removed: Vec<&DatabaseRole> = before.template.spec.all_roles().filter(is_removed).collect();
+        let Some((first, others)) = removed.split_first().filter(|_| is_known) else {
             return;
         };
         report.warn(format!(
@@ -178,9 +176,9 @@ mod tests {
     #[test]
     fn role_names_are_checked() {
         let wrong: &[&str] = &["Invalid spec.databases.templates[0].spec.roles[0].name"];
-        let mut table = vec![(roles(&["app", "app_2", "user", "pgbouncer", "monitor"]), &[][..])];
+        let mut table = vec![(roles(&["app", "app_2", "app-2", "user", "pgbouncer", "monitor"]), &[][..])];
         let reserved = ["postgres", "public", "none", "pg_app", "multigres_owner", "multigres_monitor"];
-        for name in ["App", "app-2", "_app", "app_", ""].into_iter().chain(reserved) {
+        for name in ["App", "app.2", "app-", "_app", "app_", ""].into_iter().chain(reserved) {
             table.push((roles(&[name]), wrong));
         }
         table

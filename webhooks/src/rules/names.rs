@@ -96,7 +96,7 @@ fn check_pool(path: &Path<'_>, name: &str, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// A database name has lowercase letters, digits and '_', since it is a label value too. A reserved word of SQL, such as `user`, is allowed: SQL then needs quotes.
+    /// A database name has lowercase letters, digits, '_' and '-', since it is a label value too. SQL needs quotes around a name with '-', and around a reserved word such as `user`.
     C07 = { database_name: check_database }
 );
 
@@ -114,10 +114,10 @@ pub(super) fn problem_with_database(name: &str) -> Option<String> {
             quote(name)
         ));
     }
-    (!is_identifier(name, 63, |c| c == '_')).then(|| {
+    (!is_identifier(name, 63)).then(|| {
         format!(
-            "{} is not a valid database name; use at most 63 lowercase letters, digits and '_', begin with a letter, and do \
-             not end with '_'",
+            "{} is not a valid database name; use at most 63 lowercase letters, digits, '_' and '-', begin with a letter, \
+             and end with a letter or digit",
             quote(name)
         )
     })
@@ -129,7 +129,7 @@ rule!(
 );
 
 fn check_table_group(path: &Path<'_>, name: &str, report: &mut Reporter<'_>) {
-    if !is_identifier(name, 25, |c| matches!(c, '_' | '-')) {
+    if !is_identifier(name, 25) {
         let message = format!(
             "{} is not a valid table group name; use at most 25 lowercase letters, digits, '_' and '-', begin with a \
              letter, and end with a letter or digit",
@@ -150,13 +150,13 @@ fn is_pool_name(name: &str) -> bool {
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
 }
 
-/// True if a name begins with a letter, ends with a letter or digit, and has only these characters and separators.
-pub(super) fn is_identifier(name: &str, most: usize, separator: impl Fn(char) -> bool) -> bool {
+/// True if a name begins with a letter, ends with a letter or digit, and has only these characters, `_` and `-`.
+pub(super) fn is_identifier(name: &str, most: usize) -> bool {
     let alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     name.len() <= most
         && name.starts_with(|c: char| c.is_ascii_lowercase())
         && name.ends_with(alphanumeric)
-        && name.chars().all(|c| alphanumeric(c) || separator(c))
+        && name.chars().all(|c| alphanumeric(c) || matches!(c, '_' | '-'))
 }
 
 #[cfg(test)]
@@ -235,7 +235,9 @@ mod tests {
             &[
                 (name("users_db"), &[]),
                 (name(&"a".repeat(63)), &[]),
-                (name("users-db"), wrong),
+                (name("users-db"), &[]),
+                (name("users.db"), wrong),
+                (name("users-"), wrong),
                 (name("Users"), wrong),
                 (name("_users"), wrong),
                 (name("users_"), wrong),

@@ -298,7 +298,7 @@ mod tests {
             ("c", "user", &[]),
             ("Prod", "short", &["NotFound spec.cluster"]),
             (long.as_str(), "short", &["NotFound spec.cluster"]),
-            ("c", "users-db", &["NotFound spec.database"]),
+            ("c", "users.db", &["NotFound spec.database"]),
             ("c", "template1", &["NotFound spec.database"]),
             ("a.b", "Short", &["NotFound spec.cluster", "NotFound spec.database"]),
         ] {

@@ -191,3 +191,28 @@ fn names_and_passwords_are_quoted_in_statements() {
     assert!(statement.starts_with("alter role \"a\"\"; drop\" password 'SCRAM-SHA-256$4096:"), "{statement}");
     assert!(!statement.contains("ass'"), "{statement}");
 }
+
+#[test]
+fn a_role_loses_only_the_attributes_that_the_operator_has_given() {
+    let app = FoundRole {
+        attributes: vec![RoleAttribute::CreateDb, RoleAttribute::BypassRls],
+        comment: Some(format!("{MANAGED}, createdb")),
+        ..found("app", "multigres_read_only")
+    };
+    let (found, mut role) = (with_groups(&[app]), role("app", RoleAccess::ReadOnly));
+    let expected =
+        ["alter role \"app\" nocreatedb", "comment on role \"app\" is 'managed by multigres-operator'"];
+    assert_eq!(planned(&role, Some("secret"), &found).statements, expected);
+    role.attributes.push(RoleAttribute::CreateDb);
+    assert_eq!(planned(&role, Some("secret"), &found), RolePlan::default());
+}
+
+#[test]
+fn a_role_is_locked_until_its_further_database_exists() {
+    let app = role("app", RoleAccess::Owner);
+    let moved =
+        WantedRole { database: Some("wiki"), ..WantedRole::of_application(&app, Some("secret".to_owned())) };
+    let plan = plan(&[moved], &with_groups(&[found("app", OWNER)]));
+    assert_eq!(plan.waiting, ["app"]);
+    assert_eq!(plan.statements, ["alter role \"app\" nologin"]);
+}

@@ -86,3 +86,38 @@ fn a_stored_secret_keeps_its_values_in_revision_7_and_beside_a_direct_role() {
     assert!(stored.0["jdbcUriDirect"].ends_with("=secret&sslmode=prefer&targetServerType=primary"));
     assert_eq!(of(7, json!([{"name": "other", "access": "owner", "connection": "Direct"}])), stored);
 }
+
+#[test]
+fn the_secret_of_a_further_database_names_neither_a_gateway_nor_the_main_database() {
+    let further = json!([{"name": "my-wiki", "roles": [{"name": "app", "access": "owner"}]}]);
+    let (role, _) = secrets(&json!({"primaryService": {}, "furtherDatabases": further}), Some("word"));
+    assert_eq!(role["uri"], "postgresql://app:word@c-orders-default-0-inf-primary.ns.svc:5432/my-wiki");
+    for (key, value) in role {
+        assert!(
+            !value.contains("h.ns.svc") && !value.replace("c-orders-", "").contains("orders"),
+            "{key}: {value}"
+        );
+    }
+}
+
+#[test]
+fn each_secret_has_only_its_own_metadata() {
+    use crate::build::secrets::{connection, role_connection};
+
+    let cluster =
+        serde_saphyr::from_str(include_str!("../../../../tests/samples/further-databases.yaml")).unwrap();
+    let shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
+    let record = shard.spec.database_record.as_ref().unwrap();
+    for (secret, team) in [
+        (connection(&shard, record, None, None), json!("admins")),
+        (role_connection(&shard, record, "wiki", None, None), json!("writers")),
+        (role_connection(&shard, record, "git", None, None), Value::Null),
+    ] {
+        let metadata = &json!(secret.body)["metadata"];
+        assert_eq!(
+            [&metadata["labels"]["team"], &metadata["annotations"]["example.com/copy-to"]],
+            [&team; 2]
+        );
+        assert_eq!(metadata["labels"]["multigres.com/cluster"], "apps");
+    }
+}

@@ -5,6 +5,12 @@ use super::*;
 /// Warnings about new clusters.
 pub const CREATED: &[Warned] = &[
     (
+        "L08",
+        |c| logins::reject(c, "app", &["host"]),
+        "gets around pgHba",
+        |c| logins::reject(c, "app", &["host", "local"]),
+    ),
+    (
         "W37",
         |c| *images(c) = json!({"multiPooler": "example.com/multigres:main"}),
         "image \"example.com/multigres:main\" may not be Multigres v0.1; if it is, set multigresVersion: v0.1.0",

@@ -6,9 +6,10 @@ use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, ShardPool, TopologyRe
 
 use super::{ChildFields, ChildObject, ChildSpec, GLOBAL_TOPOLOGY};
 use crate::document::path::Path;
+use crate::engine::contents::Contents;
 use crate::engine::fields::{
-    Field, Visit, VisitPods, backups, claim, gateway_tls, import, primary_service, resolved_container,
-    restore, roles, secret_key,
+    Field, Visit, VisitPods, backups, claim, contents, gateway_tls, import, primary_service,
+    resolved_container, restore, secret_key,
 };
 use crate::engine::pods::{pods, shard_containers};
 use crate::report::quote;
@@ -62,9 +63,7 @@ impl ChildFields for MultiShardSpec {
         restore(&path, self.restore_from.as_deref(), visit);
         import(&path, self.import_from.as_deref(), visit);
         secret_key(&path.field("password.secretKeyRef"), &self.password.secret_key_ref, visit);
-        if let Some(record) = &self.database_record {
-            roles(&path.field("databaseRecord.roles"), &record.roles, visit);
-        }
+        contents(&Contents::of_shard(self), &path, visit);
         primary_service(&path, self.primary_service.as_deref(), visit);
         if let Some(access) = &self.direct_access {
             gateway_tls(&path.field("directAccess"), access.tls.as_ref(), visit);

@@ -14,7 +14,7 @@ use crate::rules::initdb::Settings;
 const LONGEST_CIRCLE: usize = 64;
 
 rule!(
-    /// The source of an import has no later version of PostgreSQL, has the same encoding and locale unless `convert` is set, and does not wait for its own copy.
+    /// The source of an import has no further databases and no later version of PostgreSQL, has the same encoding and locale unless `convert` is set, and does not wait for its own copy.
     I05 = cluster: source_fits
 );
 
@@ -35,6 +35,12 @@ fn source_fits(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let holder = if cluster == own { Some(cx.new.cluster) } else { other.as_deref() };
         let Some(holder) = holder else { return };
         let Some(source) = holder.spec.database(database) else { return };
+        if !source.spec.further_databases.is_empty() {
+            let message = format!(
+                "{name} has furtherDatabases, which an import would leave behind; use restoreFrom, or copy each with pg_dump"
+            );
+            return report.error(path, Reason::Forbidden, "further", message);
+        }
         let ends = [(&holder.spec, &source.spec), (cx.new.spec(), &template.spec)];
         if let [Some(theirs), Some(ours)] = ends.map(|(spec, of)| major(spec, of))
             && theirs > ours
@@ -99,6 +105,12 @@ mod tests {
 
     fn import() -> Edit {
         edit(SHORT, "/spec/importFrom", json!({"database": "full"}))
+    }
+
+    #[test]
+    fn only_the_target_may_have_further_databases() {
+        let with = |of: &str| vec![import(), edit(of, "/spec/furtherDatabases", json!([{"name": "wiki"}]))];
+        create("I05", &[(with(FULL), &[REFUSED]), (with(SHORT), &[])]);
     }
 
     #[test]

@@ -93,7 +93,7 @@ fn a_restore_has_one_source_and_one_target() {
             (from(json!({"cluster": "prod", "database": "user"})), &[]),
             (from(json!({"cluster": "Prod"})), &[&format!("NotFound {PATH}.cluster")]),
             (
-                from(json!({"cluster": "prod", "database": "users-db"})),
+                from(json!({"cluster": "prod", "database": "users.db"})),
                 &[&format!("NotFound {PATH}.database")],
             ),
             (target(json!({})), &[]),

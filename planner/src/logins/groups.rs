@@ -1,0 +1,18 @@
+//! The groups from which the roles of applications have their rights.
+
+use ring::digest::{SHA256, digest};
+
+/// Statements that create the groups of applications, and grant them their rights.
+pub const ACCESS: &str = include_str!("access.sql");
+/// Group of the roles with the access `owner`.
+pub(super) const OWNER: &str = "multigres_owner";
+/// The groups of applications: one for each kind of access, whose members have the rights of this access.
+pub(super) const GROUPS: [&str; 3] = [OWNER, "multigres_read_write", "multigres_read_only"];
+
+/// Name of a group in a further database, or in the main one. The name of the database would be too long for it.
+pub(super) fn group_in(database: Option<&str>, group: &str) -> String {
+    let Some(database) = database else { return group.to_owned() };
+    let hash = digest(&SHA256, database.as_bytes());
+    let bits = hash.as_ref()[..8].iter().fold(0_u64, |bits, byte| bits << 8 | u64::from(*byte));
+    format!("{group}_{bits:016x}")
+}
