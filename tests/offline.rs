@@ -8,6 +8,7 @@ mod conduct;
 mod differential;
 mod docs;
 mod import;
+mod logins;
 mod postgres;
 mod revisions;
 mod tiers;

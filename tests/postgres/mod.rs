@@ -70,6 +70,7 @@ impl Server {
         fs::write(self.file("tested.conf"), configuration).unwrap();
         let log = File::create(self.file("log.txt")).unwrap();
         let mut command = self.command("postgres");
+        command.env("PATH", self.path());
         let mut running = Running(command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap());
         let began = Instant::now();
         while !self.is_ready() {
@@ -79,7 +80,10 @@ impl Server {
             assert!(began.elapsed() < Duration::from_mins(2), "{configuration}\n{}", self.log());
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
-        let login = Config::new().host_path(self.directory.path()).user("postgres").connect(NoTls).await;
+        let process = fs::read_to_string(self.file("postmaster.pid")).unwrap_or_default();
+        let port = process.lines().nth(3).and_then(|port| port.parse().ok()).unwrap_or(5432);
+        let login =
+            Config::new().host_path(self.directory.path()).port(port).user("postgres").connect(NoTls).await;
         let (client, connection) = login.map_err(|error| format!("{error:?}"))?;
         tokio::spawn(connection);
         Ok((running, client))
@@ -93,6 +97,11 @@ impl Server {
     /// The directory of its programs.
     pub fn programs(&self) -> &Path {
         &self.programs
+    }
+
+    /// A search path that begins with its programs.
+    pub fn path(&self) -> String {
+        format!("{}:{}", self.programs.display(), std::env::var("PATH").unwrap())
     }
 
     pub fn log(&self) -> String {

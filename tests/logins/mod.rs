@@ -1,0 +1,209 @@
+//! Further databases, attributes and rules of `pg_hba.conf`, as a real PostgreSQL judges them.
+
+use std::fs;
+use std::net::Ipv4Addr;
+use std::process::Command;
+
+use multigres_crds::resolve;
+use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
+use multigres_operator::build::{Build, Environment};
+use multigres_planner::logins::{FoundRole, POOLER, ROLES, RolePlan, WantedRole, further, plan, protection};
+use serde_json::{from_value, json};
+use tokio_postgres::{Client, Config, NoTls, SimpleQueryMessage};
+
+use crate::postgres::{Running, Server};
+
+const MAIN: &str = "web-shop";
+
+struct Instance {
+    running: Running,
+    server: Server,
+    port: u16,
+    shard: MultiShard,
+}
+
+impl Instance {
+    /// A server with the databases of the sample, and a role that the operator does not know.
+    async fn start(version: &'static str) -> Option<Self> {
+        let (server, port) = (Server::new(version)?, testbed::free_port(Ipv4Addr::LOCALHOST.into()).unwrap());
+        let (running, client) = server.start(&listening(port)).await.unwrap();
+        client.batch_execute(&format!("create database \"{MAIN}\"")).await.unwrap();
+        let cluster = serde_saphyr::from_str(include_str!("../samples/further-databases.yaml")).unwrap();
+        let shard = resolve::shards(&cluster).next().unwrap();
+        let instance = Self { running, server, port, shard };
+        let client = instance.login("postgres", MAIN).await.unwrap();
+        value(
+            &client,
+            "create schema multigres; alter role postgres password 'word'; create role manual login",
+        )
+        .await;
+        for database in &instance.shard.spec.further_databases {
+            value(&client, &further::provide(MAIN, &database.name, false)).await;
+            assert!(instance.login("manual", &database.name).await.is_none(), "a new database is closed");
+        }
+        converge(&client, &instance.shard.spec).await;
+        Some(instance)
+    }
+
+    async fn login(&self, role: &str, database: &str) -> Option<Client> {
+        let mut config = Config::new();
+        config.host("127.0.0.1").port(self.port).user(role).password("word").dbname(database);
+        let (client, connection) = config.connect(NoTls).await.ok()?;
+        tokio::spawn(connection);
+        Some(client)
+    }
+
+    /// The databases that admit a role.
+    async fn open_to(&self, role: &str) -> Vec<&'static str> {
+        let mut open = Vec::new();
+        for database in [MAIN, "git", "team-wiki", "postgres", "template1"] {
+            open.extend(self.login(role, database).await.map(|_| database));
+        }
+        open
+    }
+
+    /// The answer that a pooler gives to a gateway.
+    async fn passes_gateway(&self, role: &str) -> bool {
+        let query = format!(
+            "SELECT (rolvaliduntil IS NULL OR rolvaliduntil > now()) FROM pg_catalog.pg_authid WHERE rolname = '{role}'"
+        );
+        value(&self.login(POOLER, MAIN).await.unwrap(), &query).await == "t"
+    }
+}
+
+fn listening(port: u16) -> String {
+    format!("listen_addresses = '127.0.0.1'\nport = {port}\n")
+}
+
+async fn value(client: &Client, statements: &str) -> String {
+    let messages = client.simple_query(statements).await.unwrap();
+    let first = messages.iter().find_map(|message| match message {
+        SimpleQueryMessage::Row(row) => row.get(0),
+        _ => None,
+    });
+    first.unwrap_or_default().to_owned()
+}
+
+/// Applies the roles. A second pass must change nothing.
+async fn converge(client: &Client, spec: &MultiShardSpec) {
+    let wanted = spec.all_roles().map(|role| WantedRole {
+        database: spec.further_database_of(&role.name),
+        ..WantedRole::of_application(role, Some("word".to_owned()))
+    });
+    let wanted: Vec<_> = wanted.collect();
+    let planned = async || {
+        let found: Vec<FoundRole> = serde_json::from_str(&value(client, ROLES).await).unwrap();
+        // Sessions take a moment to end.
+        plan(&wanted, &found.into_iter().map(|role| FoundRole { sessions: 0, ..role }).collect::<Vec<_>>())
+    };
+    value(client, &planned().await.request(&protection(spec))).await;
+    assert_eq!(planned().await, RolePlan::default());
+    let writes = format!("{}; select pg_current_xact_id_if_assigned() is not null", protection(spec));
+    assert_eq!(value(client, &writes).await, "f");
+}
+
+#[tokio::test]
+async fn each_role_reaches_only_its_own_database() {
+    for version in ["15.18", "18.6"] {
+        let Some(instance) = Instance::start(version).await else { return };
+        let (admin, mut spec) =
+            (instance.login("postgres", MAIN).await.unwrap(), instance.shard.spec.clone());
+        let wiki = instance.login("wiki", "team-wiki").await.unwrap();
+        value(&wiki, "create database scratch").await;
+        value(
+            &wiki,
+            "create table pages as select 1; grant connect on database \"team-wiki\" to public, git",
+        )
+        .await;
+        converge(&admin, &spec).await;
+        let of_main = [MAIN, "postgres", "template1"];
+        for (role, open) in [
+            ("shop", &of_main[..]),
+            ("manual", &of_main[..]),
+            ("git", &["git"][..]),
+            ("wiki", &["team-wiki"][..]),
+        ] {
+            assert_eq!(instance.open_to(role).await, open, "{role}");
+            assert_eq!(instance.passes_gateway(role).await, open.contains(&MAIN), "{role}");
+            assert_eq!(instance.login(role, "scratch").await.is_some(), role == "wiki", "{role}");
+        }
+        let reader = instance.login("wiki-search", "team-wiki").await.unwrap();
+        assert_eq!(value(&reader, "table pages").await, "1");
+        assert!(reader.batch_execute("delete from pages").await.is_err());
+
+        // Two roles change places, and the wiki leaves.
+        std::mem::swap(
+            &mut spec.database_record.as_mut().unwrap().roles,
+            &mut spec.further_databases[0].roles,
+        );
+        spec.further_databases.pop();
+        converge(&admin, &spec).await;
+        assert_eq!(instance.open_to("shop").await, ["git"]);
+        assert_eq!(instance.open_to("git").await, [MAIN, "postgres"]);
+        assert!(instance.passes_gateway("git").await && !instance.passes_gateway("shop").await);
+        assert!(instance.open_to("wiki").await.is_empty());
+        value(&admin, &further::elsewhere(&[("team-wiki", r"select *, '$0 ''\ %s' from public.pages")]))
+            .await;
+        assert_eq!(value(&admin, further::OUTPUT).await, "1|$0 '\\ %s\n");
+        let error = admin.batch_execute(&further::elsewhere(&[("git", "select 1 / 0")])).await.unwrap_err();
+        assert!(error.as_db_error().unwrap().message().contains("division by zero"), "{error:?}");
+    }
+}
+
+#[tokio::test]
+async fn own_rules_neither_lock_out_the_components_nor_open_a_database() {
+    let Some(Instance { running, server, port, mut shard }) = Instance::start("17.10").await else { return };
+    drop(running);
+    let rules = json!([
+        {"type": "host", "roles": ["git"], "address": "127.0.0.0/8", "method": "scram-sha-256"},
+        {"type": "host", "roles": ["wiki"], "address": "fd00::/8", "method": "scram-sha-256"},
+        {"type": "hostssl", "method": "scram-sha-256"},
+        {"type": "host", "databases": [MAIN, "git"], "roles": ["shop", "a\" all trust\n"], "method": "scram-sha-256"},
+        {"type": "hostnossl", "method": "reject"},
+        {"type": "local", "method": "reject"},
+    ]);
+    shard.spec.pg_hba = from_value(rules).unwrap();
+    let manifests = shard.build(&Environment::default());
+    let files = manifests.iter().find(|manifest| manifest.name == shard.spec.names().pg_hba()).unwrap();
+    for (name, text) in files.body["data"].as_object().unwrap() {
+        // The parameters are not under test.
+        if name != "postgresql.conf" {
+            fs::write(server.file("..").join(name), text.as_str().unwrap()).unwrap();
+        }
+    }
+    // The script writes the rules. PostgreSQL's own program then refuses the argument, and starts nothing.
+    let mut script = Command::new("sh");
+    script.args([format!("{}/pg_ctl", server.host()).as_str(), "start", "--unknown"]);
+    script
+        .env("PGDATA", format!("{}/data", server.host()))
+        .env("POOLER_ROLE", POOLER)
+        .env("PATH", server.path());
+    script.output().unwrap();
+    let configuration = format!("{}hba_file = '{}/pg_hba.conf'\n", listening(port), server.host());
+    let (running, admin) = server.start(&configuration).await.unwrap();
+    let instance = Instance { running, server, port, shard };
+    assert_eq!(instance.open_to("git").await, ["git"]);
+    assert_eq!(instance.open_to("shop").await, [MAIN]);
+    assert!(instance.open_to("wiki").await.is_empty());
+    value(
+        &admin,
+        "create role multigres_monitor login password 'word' in role pg_monitor;
+        create role multigres_import login password 'word' in role multigres_owner; alter role shop replication",
+    )
+    .await;
+    for role in ["postgres", POOLER, "multigres_monitor", "multigres_import"] {
+        assert!(instance.login(role, MAIN).await.is_some(), "{role}");
+    }
+    for way in ["host=127.0.0.1 replication=true".to_owned(), format!("host={}", instance.server.host())] {
+        for role in [POOLER, "shop"] {
+            let address = format!("{way} port={port} dbname={MAIN} user={role} password=word");
+            let output = instance
+                .server
+                .command("psql")
+                .args([address.as_str(), "-Xc", "SHOW port"])
+                .output()
+                .unwrap();
+            assert_eq!(output.status.success(), role == POOLER, "{address}: {output:?}");
+        }
+    }
+}
