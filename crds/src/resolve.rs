@@ -29,13 +29,15 @@ pub use children::{
     shards, topology_is_managed,
 };
 pub use collection::{ChildType, Children, Collected};
-pub use connections::{connection, direct_tls, is_direct, pooled_connections, reserved_connections};
+pub use connections::{
+    OTHER_CONNECTIONS, connection, direct_tls, is_direct, pooled_connections, reserved_connections,
+};
 pub use gateway::{claims_an_address, gateway, gateways_have_budget, reads_port};
 pub use images::{image_name, image_tag, pgctld_image, pooler_image, postgres_image};
 pub use objects::{ObjectOrigin, each_child, each_object};
 pub use parameters::{
-    LIMITS, Limit, MAX_CONNECTIONS, MAX_LOCKS, MAX_WAL_SENDERS, OTHER_CONNECTIONS, listed_name, log_sizes,
-    parameters, sizing, written_parameter,
+    LIMITS, Limit, MAX_CONNECTIONS, MAX_LOCKS, MAX_WAL_SENDERS, listed_name, log_sizes, parameters, sizing,
+    written_parameter,
 };
 pub use placement::{placement, pool_placement};
 pub use pools::{

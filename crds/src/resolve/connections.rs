@@ -1,8 +1,10 @@
 //! Resolves the way of a database's clients, and shares `max_connections` out.
 
-use super::parameters::OTHER_CONNECTIONS;
 use super::pools::{Origin, TableGroupSource};
 use crate::v1alpha1::{CellTemplate, Connection, DatabaseTemplateSpec, GatewayTls, MultigresClusterSpec};
+
+/// Number of connections to an instance that its pooler leaves for others.
+pub const OTHER_CONNECTIONS: i32 = 10;
 
 /// The `connection` that a database has or inherits. One that turns direct access off does not inherit `Direct`.
 pub fn connection(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Option<Connection> {

@@ -32,8 +32,6 @@ pub struct Limit {
 pub const MAX_CONNECTIONS: Limit = Limit { name: "max_connections", default: 60, sized: 100 };
 /// Its value with `Sizing::Auto` in a database that has direct clients, or may get some.
 const WITH_DIRECT_CLIENTS: i32 = 200;
-/// Number of connections to an instance that its pooler leaves for others.
-pub const OTHER_CONNECTIONS: i32 = 10;
 /// Maximum number of standbys that follow an instance.
 pub const MAX_WAL_SENDERS: Limit = Limit { name: "max_wal_senders", default: 5, sized: 10 };
 /// Average number of locks of each connection.

@@ -4,7 +4,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::common::StringMap;
-use super::databases::DatabaseRole;
 use super::gateway::{GatewayService, ServiceType};
 
 /// The server to which a connection Secret leads.
@@ -14,13 +13,6 @@ pub enum Connection {
     Direct,
     #[default]
     Gateway,
-}
-
-impl Connection {
-    /// True if the superuser or one of the roles of a database connects in this way.
-    pub fn is_used(self, of_database: Option<Self>, roles: &[DatabaseRole]) -> bool {
-        of_database.unwrap_or_default() == self || roles.iter().any(|role| role.connection == Some(self))
-    }
 }
 
 /// The Service that leads to the primary of a shard.

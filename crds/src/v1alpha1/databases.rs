@@ -445,3 +445,10 @@ impl Pool {
         self.name.as_deref().map_or_else(default, ShortString::from)
     }
 }
+
+impl Connection {
+    /// True if the superuser or one of the roles of a database connects in this way.
+    pub fn is_used(self, of_database: Option<Self>, roles: &[DatabaseRole]) -> bool {
+        of_database.unwrap_or_default() == self || roles.iter().any(|role| role.connection == Some(self))
+    }
+}
