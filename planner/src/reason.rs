@@ -213,6 +213,9 @@ pub enum Reason {
     /// The PostgreSQL image lacks an extension, or PostgreSQL refuses to create or update it. Use another image, or
     /// correct `extensions`.
     ExtensionUnavailable,
+    /// A further database or an extension does not exist yet. If PostgreSQL refuses to create the database, the message
+    /// contains its answer.
+    DatabasePending,
     /// The database had data already, so nothing was restored or imported.
     HasData,
 }

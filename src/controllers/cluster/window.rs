@@ -12,6 +12,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{self, ChildType, Children};
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
     ChangePolicy, ChangesStatus, Connection, DatabaseRole, MultiShardSpec, MultigresCluster, RetentionPolicy,
     ShardPool, VolumeClaimTemplate,
@@ -134,7 +135,8 @@ fn existing_and_missing<K: ChildType + Clone + 'static>(
     children
 }
 
-/// Gives a shard more instances, larger volumes, its roles, the times and the retention of its backups, and the requests of people.
+/// Gives a shard more instances, larger volumes, its roles and further databases, the times and the retention of its
+/// backups, and the requests of people.
 fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
     let log_sizes =
         |pools: &[ShardPool]| resolve::log_sizes(pools.iter().map(|pool| &pool.data_volume_claim_template));
@@ -158,6 +160,11 @@ fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
     if let Some(record) = shard.database_record.as_mut().filter(|_| wanted.database_record.is_some()) {
         record.roles = roles;
     }
+    // The first further databases wait if the instances must restart for them.
+    if !shard.further_databases.is_empty() || (shard.is_direct() && shard.pods.has(Feature::PoolerRole)) {
+        shard.further_databases.clone_from(&wanted.further_databases);
+    }
+    shard.connection_secret.clone_from(&wanted.connection_secret);
     shard.backup.schedules.clone_from(&wanted.backup.schedules);
     shard.backup.retention.clone_from(&wanted.backup.retention);
     shard.backup.drill.clone_from(&wanted.backup.drill);

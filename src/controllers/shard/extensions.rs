@@ -1,12 +1,15 @@
-//! Creates and updates the extensions of a shard.
+//! Creates the further databases of a shard, and creates and updates the extensions of all.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use multigres_crds::v1alpha1::{Extension, MultiShard};
+use multigres_crds::v1alpha1::{Extension, FurtherDatabase, MultiShard};
 use multigres_planner::extensions::{AVAILABLE, Available, Need, need};
+use multigres_planner::logins::further;
 use multigres_planner::shard::ShardState;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
+use serde::de::DeserializeOwned;
 
 use super::Context;
 use crate::controllers::child::topology;
@@ -14,6 +17,8 @@ use crate::status::Trouble;
 
 /// Interval at which PostgreSQL is asked again, although the spec and the primary's pod are the same.
 const CHECK_INTERVAL: Duration = Duration::from_mins(1);
+/// Time after which the remaining statements wait for the next pass, so that they do not delay a failover.
+const BUDGET: Duration = Duration::from_secs(3);
 
 /// The last check.
 #[derive(Clone)]
@@ -27,66 +32,140 @@ pub struct CheckedExtensions {
 #[derive(Clone, PartialEq)]
 struct Subject {
     extensions: Vec<Extension>,
+    further: Vec<FurtherDatabase>,
     primary_uid: String,
     are_pods_current: bool,
 }
 
-/// Gives the primary the extensions of the spec. Returns the reason why one is not as the spec says.
+/// Gives the primary the databases and extensions of the spec. Returns the reason why one is not as the spec says.
 pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<Trouble> {
-    if shard.spec.extensions.is_empty() {
+    if shard.spec.extensions.is_empty() && shard.spec.further_databases.is_empty() {
         return None;
     }
     let last = cx.memory.with(shard, |known| known.extensions.clone());
     let Some(primary) = state.writable_primary() else { return last?.trouble };
     let of = Subject {
         extensions: shard.spec.extensions.clone(),
+        further: shard.spec.further_databases.clone(),
         primary_uid: primary.uid.clone(),
         are_pods_current: !state.has_work(),
     };
-    if let Some(last) = last.filter(|last| last.of == of && state.now.since(last.at) < CHECK_INTERVAL) {
-        return last.trouble;
+    let last = last.filter(|last| last.of == of);
+    if let Some(last) = last.as_ref().filter(|last| state.now.since(last.at) < CHECK_INTERVAL) {
+        return last.trouble.clone();
     }
-    let Some(available) = available(shard, cx).await else {
-        return Some(Trouble::passing(
-            Reason::TopologyUnknown,
-            "The extensions cannot be read from the primary.",
-        ));
-    };
-    let mut problems = Vec::new();
-    for extension in &shard.spec.extensions {
-        problems.extend(provide(shard, cx, extension, &available, of.are_pods_current).await);
-    }
-    // The new pods may have what the old ones lack.
-    let trouble = (!problems.is_empty()).then(|| Trouble {
-        reason: Reason::ExtensionUnavailable,
-        message: problems.join(" "),
-        lasting: of.are_pods_current,
-    });
-    let checked = CheckedExtensions { of, at: state.now, trouble: trouble.clone() };
-    cx.memory.with(shard, |known| known.extensions = Some(checked));
-    trouble
+    let was_right = last.is_some_and(|last| last.trouble.is_none());
+    let result = Check { shard, cx, began: cx.clock.moment() }.run(of.are_pods_current, was_right).await;
+    let checked = result.clone().ok().map(|trouble| CheckedExtensions { of, at: state.now, trouble });
+    cx.memory.with(shard, |known| known.extensions = checked);
+    result.unwrap_or_else(Some)
 }
 
-async fn available(shard: &MultiShard, cx: &Context) -> Option<Vec<Available>> {
-    serde_json::from_str(&topology::execute(shard, cx, AVAILABLE.to_owned()).await.ok()??).ok()
+/// A comparison of the primary with the spec. An error means that the next pass must repeat it.
+struct Check<'a> {
+    shard: &'a MultiShard,
+    cx: &'a Context,
+    began: Moment,
 }
 
-/// Creates or updates an extension, and returns the problem with it. An update waits until every instance has the new image.
-async fn provide(
-    shard: &MultiShard,
-    cx: &Context,
-    extension: &Extension,
-    available: &[Available],
-    may_update: bool,
-) -> Option<String> {
-    let name = quote(&extension.name);
-    let statements = match need(extension, available)? {
-        Need::Image => {
-            return Some(format!("The PostgreSQL image lacks extension {name}; use one that has it."));
+impl Check<'_> {
+    /// Further databases cost a session each, so their extensions are not read again if all was right.
+    async fn run(&self, are_pods_current: bool, was_right: bool) -> Result<Option<Trouble>, Trouble> {
+        let spec = &self.shard.spec;
+        let (mut due, mut refused) = (Vec::new(), None);
+        let mut owners: BTreeMap<String, String> = BTreeMap::new();
+        if !spec.further_databases.is_empty() {
+            owners = self.read(further::OWNERS, 1).await?.remove(0);
         }
-        Need::Update(_) if !may_update => return None,
-        Need::Create(statements) | Need::Update(statements) => statements,
-    };
-    let trouble = topology::execute(shard, cx, statements).await.err()?;
-    Some(format!("Extension {name} is not as the spec says: {}.", trouble.message))
+        for FurtherDatabase { name, extensions, .. } in &spec.further_databases {
+            let is_complete = owners.get(name) == Some(&further::owner(name));
+            if !is_complete
+                && let Some(why) =
+                    self.change(further::provide(&spec.database, name, owners.contains_key(name))).await?
+            {
+                let message = format!("Database {} cannot be created: {why}.", quote(name));
+                refused = Some(Trouble::passing(Reason::DatabasePending, message));
+            } else if !(extensions.is_empty() || (is_complete && was_right)) {
+                due.push((name.as_str(), AVAILABLE));
+            }
+        }
+        let mut found: BTreeMap<Option<&str>, Vec<Available>> = BTreeMap::new();
+        if !spec.extensions.is_empty() {
+            found.insert(None, self.read(AVAILABLE, 1).await?.remove(0));
+        }
+        if !due.is_empty() {
+            let ran = topology::execute(self.shard, self.cx, further::elsewhere(&due)).await;
+            ran.map_err(|trouble| Trouble::passing(Reason::ExtensionUnavailable, trouble.message))?;
+            let lists: Vec<Vec<Available>> = self.read(further::OUTPUT, due.len()).await?;
+            found.extend(due.iter().map(|&(name, _)| Some(name)).zip(lists));
+        }
+        let (wanted, mut problems) = (spec.all_extensions().collect::<Vec<_>>(), Vec::new());
+        for (database, extension) in wanted {
+            if let Some(available) = found.get(&database) {
+                problems.extend(self.provide(database, extension, available, are_pods_current).await?);
+            }
+        }
+        // The message of a condition has a limit.
+        problems.truncate(50);
+        // The new pods may have what the old ones lack.
+        Ok(refused.or((!problems.is_empty()).then(|| Trouble {
+            reason: Reason::ExtensionUnavailable,
+            message: problems.join(" "),
+            lasting: are_pods_current,
+        })))
+    }
+
+    /// Runs a query whose result is this number of JSON values.
+    async fn read<T: DeserializeOwned>(&self, query: &str, count: usize) -> Result<Vec<T>, Trouble> {
+        let text =
+            topology::execute(self.shard, self.cx, query.to_owned()).await.ok().flatten().unwrap_or_default();
+        let values: Result<Vec<T>, _> = serde_json::Deserializer::from_str(&text).into_iter::<T>().collect();
+        values.ok().filter(|values| values.len() == count).ok_or_else(|| {
+            Trouble::passing(
+                Reason::TopologyUnknown,
+                "The databases and extensions cannot be read from the primary.",
+            )
+        })
+    }
+
+    /// Runs statements, and returns why they failed. Only a success ends a long check, so that the next one gets further.
+    async fn change(&self, statements: String) -> Result<Option<String>, Trouble> {
+        let failure = topology::execute(self.shard, self.cx, statements).await.err();
+        if failure.is_none() && self.cx.clock.moment().since(self.began) > BUDGET {
+            return Err(Trouble::passing(
+                Reason::DatabasePending,
+                "Databases or extensions are being created.",
+            ));
+        }
+        Ok(failure.map(|trouble| trouble.message))
+    }
+
+    /// Creates or updates an extension, and returns the problem with it. An update waits until every instance has the new image.
+    async fn provide(
+        &self,
+        database: Option<&str>,
+        extension: &Extension,
+        available: &[Available],
+        may_update: bool,
+    ) -> Result<Option<String>, Trouble> {
+        let place = database.map(|database| format!(" of database {}", quote(database))).unwrap_or_default();
+        let name = format!("{}{place}", quote(&extension.name));
+        let Some(need) = need(extension, available) else { return Ok(None) };
+        let mut statements = match need {
+            Need::Image => {
+                return Ok(Some(format!(
+                    "The PostgreSQL image lacks extension {name}; use one that has it."
+                )));
+            }
+            Need::Update(_) if !may_update => return Ok(None),
+            Need::Create(statements) | Need::Update(statements) => statements,
+        };
+        if let Some(database) = database {
+            statements = further::elsewhere(&[(database, statements.as_str())]);
+        }
+        Ok(self
+            .change(statements)
+            .await?
+            .map(|why| format!("Extension {name} is not as the spec says: {why}.")))
+    }
 }

@@ -93,15 +93,17 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     let checked = cx.memory.with(shard, |known| known.logins);
     let checked = checked.filter(|checked| cx.clock.moment().since(checked.asked) < CHECK_INTERVAL);
     let authority = cx.memory.authority(shard);
-    let state = secrets::secrets_digest(shard, cx, authority.as_deref(), &secrets_of(shard, &record.roles));
+    let state = secrets::secrets_digest(shard, cx, authority.as_deref(), &secrets_of(shard));
     if state.is_some() && checked.is_some_and(|checked| checked.secrets == state) {
         return LoginReport::default();
     }
     let (mut wanted, mut connections, mut troubles) = (Vec::new(), Vec::new(), Vec::new());
-    let secrets = join_all(record.roles.iter().map(|role| read(shard, cx, role))).await;
-    for (role, secrets) in record.roles.iter().zip(secrets) {
+    let declared: Vec<DatabaseRole> = shard.spec.all_roles().cloned().collect();
+    let secrets = join_all(declared.iter().map(|role| read(shard, cx, role))).await;
+    for (role, secrets) in declared.iter().zip(secrets) {
         let (password, connection) = secrets.map_err(|trouble| troubles.push(trouble)).ok().unzip();
-        wanted.push(WantedRole::of_application(role, password));
+        let database = shard.spec.further_database_of(&role.name);
+        wanted.push(WantedRole { database, ..WantedRole::of_application(role, password) });
         connections.push(connection.flatten());
     }
     if shard.spec.has_monitor() {
@@ -132,7 +134,13 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         // After a failure, `archive_timeout` does this.
         drop(topology::execute(shard, cx, ARCHIVE_VOTES.to_owned()).await);
     }
-    wanted.retain(|wanted| !plan.refused.iter().any(|refused| refused == wanted.name));
+    wanted.retain(|wanted| !plan.refused.iter().chain(&plan.waiting).any(|name| name == wanted.name));
+    if let Some(role) = plan.waiting.first() {
+        troubles.push(Trouble::passing(
+            Reason::DatabasePending,
+            format!("Role {} waits for its database.", quote(role)),
+        ));
+    }
     let unwritten = write_secrets(shard, cx, record, &mut wanted).await;
     let is_right = plan == RolePlan::default() && unwritten.is_empty();
     troubles.extend(unwritten);
@@ -172,7 +180,7 @@ async fn write_secrets(
 ) -> Vec<Trouble> {
     let (mut troubles, authority) = (Vec::new(), cx.memory.authority(shard));
     for wanted in wanted {
-        let role = record.roles.iter().find(|role| role.name == wanted.name);
+        let role = shard.spec.all_roles().find(|role| role.name == wanted.name);
         let Some((role, password)) = role.zip(wanted.password.as_deref()) else { continue };
         let told = role.password_secret_ref.is_none().then_some(password);
         let manifest = role_connection(shard, record, &role.name, told, authority.as_deref());
@@ -186,9 +194,10 @@ async fn write_secrets(
 
 /// Names of the Secrets of roles: the connection Secret of each application, the source of its password, and the
 /// Secret of the exporter.
-fn secrets_of(shard: &MultiShard, roles: &[DatabaseRole]) -> Vec<String> {
-    let connections = roles.iter().map(|role| shard.spec.published_as().role_connection(&role.name));
-    let passwords = roles.iter().filter_map(|role| passwords::source(shard, role));
+fn secrets_of(shard: &MultiShard) -> Vec<String> {
+    let connections =
+        shard.spec.all_roles().map(|role| shard.spec.published_as().role_connection(&role.name));
+    let passwords = shard.spec.all_roles().filter_map(|role| passwords::source(shard, role));
     let monitor = shard.spec.has_monitor().then(|| shard.spec.names().monitor());
     connections.chain(passwords).chain(monitor).collect()
 }
@@ -245,7 +254,9 @@ fn digest(
     let form = |role: &str| role_connection(shard, record, role, None, authority).body;
     let forms: Vec<_> = wanted.iter().map(|role| role.name).chain([""]).map(form).collect();
     // These are plain data, so serialization cannot fail.
-    serde_json::to_string(&(record, forms, connections, protection)).unwrap_or_default().hash(&mut hasher);
+    serde_json::to_string(&(record, &shard.spec.further_databases, forms, connections, protection))
+        .unwrap_or_default()
+        .hash(&mut hasher);
     for role in wanted {
         (role.name, &role.password).hash(&mut hasher);
     }

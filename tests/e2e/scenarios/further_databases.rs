@@ -24,11 +24,18 @@ fn manifest(cluster: &'static str, fields: &str) -> Manifest {
     let text = sample.text.split("        - cell: us-west-2").next().unwrap_or_default();
     let lines: Vec<&str> = text.split_inclusive('\n').filter(|line| !line.contains("us-west-2")).collect();
     let text = lines.concat().replace("two-cells", cluster).replace("users_db", "web-shop");
-    Manifest { cluster, database: "web-shop", text: text.replace(POOLS, &[FIELDS, fields, POOLS].concat()), ..sample }
+    Manifest {
+        cluster,
+        database: "web-shop",
+        text: text.replace(POOLS, &[FIELDS, fields, POOLS].concat()),
+        ..sample
+    }
 }
 
 fn list(count: usize) -> String {
-    let entry = |n| format!("{{name: db-{n}, roles: [{{name: app-{n}, access: owner}}], extensions: [{{name: citext}}]}}");
+    let entry = |n| {
+        format!("{{name: db-{n}, roles: [{{name: app-{n}, access: owner}}], extensions: [{{name: citext}}]}}")
+    };
     format!("        furtherDatabases: [{}]\n", (1..=count).map(entry).collect::<Vec<_>>().join(", "))
 }
 
@@ -43,7 +50,8 @@ async fn check(cluster: &Cluster, count: usize, statement: &str) -> anyhow::Resu
     for n in 0..=count {
         uris.push(uri(cluster, n).await?);
     }
-    let mut command = vec!["sh", "-c", include_str!("further_databases.sh"), "check", gateway.as_str(), statement];
+    let mut command =
+        vec!["sh", "-c", include_str!("further_databases.sh"), "check", gateway.as_str(), statement];
     command.extend(uris.iter().map(String::as_str));
     cluster.exec(&seen.standby().context("there is no standby")?, &command).await?;
     Ok(seen)
@@ -58,7 +66,8 @@ async fn uri(cluster: &Cluster, n: usize) -> anyhow::Result<String> {
 async fn check_locked(cluster: &Cluster, seen: &Seen) -> anyhow::Result<()> {
     let url = format!("postgresql://postgres@/db-{FURTHER}?host=/data/pg_sockets");
     let query = format!("select name, rolcanlogin from notes, pg_roles where rolname = 'app-{FURTHER}'");
-    let found = cluster.exec(seen.primary().context("nobody leads")?, &["psql", &url, "-XAtc", &query]).await?;
+    let found =
+        cluster.exec(seen.primary().context("nobody leads")?, &["psql", &url, "-XAtc", &query]).await?;
     ensure!(found.trim() == format!("db-{FURTHER}|f"), "the removed database answers {found:?}");
     Ok(())
 }

@@ -16,6 +16,7 @@ pub mod external;
 pub mod failover;
 mod failures;
 mod forced;
+mod further_databases;
 mod handover;
 mod hang;
 mod imports;
@@ -75,6 +76,7 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
         elections::NAMESPACE,
         etcd::NAMESPACE,
         external::NAMESPACE,
+        further_databases::NAMESPACE,
         handover::NAMESPACE,
         internal_tls::NAMESPACE,
         neighbors::NAMESPACE,
@@ -229,6 +231,7 @@ pub const SCENARIOS: &[Scenario] = &[
         restore::a_database_is_restored_to_a_point_in_time,
         "A point in time is restored into another database"
     ),
+    scenario!(further_databases::many_databases_share_two_instances, "21 databases on two instances"),
     scenario!(restore::a_damaged_backup_is_found, "Drills find damaged backups"),
     scenario!(restore::every_target_is_restored, "Every kind of restore target"),
     scenario!(
