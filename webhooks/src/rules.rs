@@ -55,6 +55,7 @@ mod restores;
 mod schedule_slips;
 mod schedules;
 mod shared_gateways;
+mod single_instances;
 mod sources;
 mod standalone;
 mod standby_limits;
@@ -154,6 +155,7 @@ pub const RULES: &[Rule] = &[
     multigres_version::C37,
     changes::C38,
     initdb::C39,
+    single_instances::C40,
     immutable::U01,
     topology_moves::U02,
     etcd_members::U03,

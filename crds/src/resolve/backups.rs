@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use super::default_values;
 use crate::v1alpha1::{
-    Backup, DatabaseTemplateSpec, FilesystemBackup, MultigresClusterSpec, VolumeClaimTemplate,
+    AccessMode, Backup, DatabaseTemplateSpec, FilesystemBackup, MultigresClusterSpec, VolumeClaimTemplate,
 };
 
 /// The backup settings of a database. The location is inherited as a whole, and schedules, retention and drill
@@ -12,6 +12,9 @@ use crate::v1alpha1::{
 pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Backup {
     let (filesystem, s3) = match configured_backup_location(spec, database) {
         Some(location) => (location.filesystem.clone(), location.s3.clone()),
+        None if is_single(database) => {
+            (Some(FilesystemBackup { volume_claim_template: unshared_backup_volume(spec) }), None)
+        }
         None => (Some(FilesystemBackup { volume_claim_template: default_backup_volume(spec) }), None),
     };
     Backup {
@@ -63,6 +66,16 @@ pub fn default_backup_volume(spec: &MultigresClusterSpec) -> VolumeClaimTemplate
         volume.resources.requests.storage = Some(size.clone());
     }
     volume
+}
+
+/// The default backup volume of a shard with a single instance.
+pub fn unshared_backup_volume(spec: &MultigresClusterSpec) -> VolumeClaimTemplate {
+    VolumeClaimTemplate { access_modes: AccessMode::ReadWriteOnce.into(), ..default_backup_volume(spec) }
+}
+
+/// True if each shard of a database has a single instance.
+pub fn is_single(database: &DatabaseTemplateSpec) -> bool {
+    database.durability_policy.unwrap_or_default().is_single()
 }
 
 #[cfg(test)]

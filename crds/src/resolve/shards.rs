@@ -164,11 +164,14 @@ impl ChildResolver<'_> {
         let mut cells: Vec<String> = pools().map(|pool| pool.cell.to_owned()).collect();
         cells.sort();
         cells.dedup();
+        let port = service.port.unwrap_or(defaults::GATEWAY_SERVICE_PORT);
         DatabaseRecord {
             cells,
             host: format!("{name}.{}.svc", self.namespace),
-            port: service.port.unwrap_or(defaults::GATEWAY_SERVICE_PORT),
-            reads_port: reads_port(&service),
+            port,
+            // The port for reads never leads to a primary.
+            reads_port: reads_port(&service)
+                .map(|reads| if shard.durability_policy.is_single() { port } else { reads }),
             tls: tls.is_some(),
             roles: database.spec.roles.clone(),
             lead: None,

@@ -37,17 +37,28 @@ pub enum DurabilityPolicy {
     AtLeast2,
     #[serde(rename = "MULTI_CELL_AT_LEAST_2")]
     MultiCellAtLeast2,
+    #[serde(rename = "AT_LEAST_1")]
+    AtLeast1,
 }
 
 impl DurabilityPolicy {
-    /// Number of copies of a commit that every policy requires. A shard needs at least as many instances to accept
-    /// writes.
+    /// Number of copies of a commit that every policy with standbys requires.
     pub const COPIES: i32 = 2;
+
+    /// True if each shard has exactly one instance, which is never elected.
+    pub fn is_single(self) -> bool {
+        self == Self::AtLeast1
+    }
+
+    /// Number of copies of a commit. A shard needs at least as many instances to accept writes.
+    pub fn copies(self) -> i32 {
+        if self.is_single() { 1 } else { Self::COPIES }
+    }
 
     /// Number of cells that must have a copy of a commit.
     pub fn cells(self) -> usize {
         match self {
-            Self::AtLeast2 => 1,
+            Self::AtLeast1 | Self::AtLeast2 => 1,
             Self::MultiCellAtLeast2 => 2,
         }
     }
@@ -59,12 +70,13 @@ impl DurabilityPolicy {
 
     /// True if this number of copies, in this number of cells, is enough.
     pub fn is_met_by(self, copies: usize, cells: usize) -> bool {
-        i32::try_from(copies).is_ok_and(|copies| copies >= Self::COPIES) && self.is_met_in(cells)
+        i32::try_from(copies).is_ok_and(|copies| copies >= self.copies()) && self.is_met_in(cells)
     }
 
     /// Name of the policy in Multigres.
     pub fn as_str(self) -> &'static str {
         match self {
+            Self::AtLeast1 => "AT_LEAST_1",
             Self::AtLeast2 => "AT_LEAST_2",
             Self::MultiCellAtLeast2 => "MULTI_CELL_AT_LEAST_2",
         }
@@ -73,7 +85,7 @@ impl DurabilityPolicy {
     /// Name of the quorum type in Multigres.
     pub fn quorum_type(self) -> &'static str {
         match self {
-            Self::AtLeast2 => "QUORUM_TYPE_AT_LEAST_N",
+            Self::AtLeast1 | Self::AtLeast2 => "QUORUM_TYPE_AT_LEAST_N",
             Self::MultiCellAtLeast2 => "QUORUM_TYPE_MULTI_CELL_AT_LEAST_N",
         }
     }

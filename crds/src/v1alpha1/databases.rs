@@ -114,7 +114,7 @@ pub struct DatabaseTemplateSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postgresql: Option<PostgresqlSettings>,
     /// Copies of a commit that are needed before it is acknowledged. Default: `AT_LEAST_2`. Cannot be changed once
-    /// there is data.
+    /// there is data. `AT_LEAST_1` is for exactly one instance, without failover.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub durability_policy: Option<DurabilityPolicy>,
     /// The password of the superuser `postgres`. Default: a random one.

@@ -170,6 +170,24 @@ pub const CASES: &[Case] = &[
             "MULTI_CELL_AT_LEAST_2 needs 2 cells",
         )],
     ),
+    (
+        "C40",
+        |c| {
+            database(c, 1)["spec"]["durabilityPolicy"] = json!("AT_LEAST_1");
+            pool(c, 0)["replicas"] = json!(1);
+            group(c)["shardTemplate"]["pools"].as_array_mut().unwrap().truncate(1);
+        },
+        &[],
+    ),
+    (
+        "C40",
+        |c| database(c, 1)["spec"]["durabilityPolicy"] = json!("AT_LEAST_1"),
+        &[(
+            "Invalid",
+            "spec.databases.templates[1].spec.durabilityPolicy",
+            "AT_LEAST_1 is for one instance, but a shard has 3",
+        )],
+    ),
     ("C17", |c| c["spec"]["cells"] = json!({"managed": false}), &[]),
     (
         "C17",

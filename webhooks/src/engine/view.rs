@@ -7,7 +7,8 @@ use multigres_crds::defaults;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{
     CellEtcd, Origin, PoolSource, TableGroupSource, cell_etcds, configured_backup_location,
-    default_backup_volume, default_database, section_is_managed, table_groups,
+    default_backup_volume, default_database, is_single, section_is_managed, table_groups,
+    unshared_backup_volume,
 };
 use multigres_crds::v1alpha1::{
     CellTemplate, DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster, MultigresClusterSpec, Pool,
@@ -43,6 +44,7 @@ pub struct View<'a> {
     unknown: &'a PathSet,
     footprint: OnceCell<Footprint>,
     default_backup_volume: OnceCell<VolumeClaimTemplate>,
+    unshared_backup_volume: OnceCell<VolumeClaimTemplate>,
 }
 
 /// A database and its table groups.
@@ -69,6 +71,7 @@ impl<'a> View<'a> {
             unknown,
             footprint: OnceCell::new(),
             default_backup_volume: OnceCell::new(),
+            unshared_backup_volume: OnceCell::new(),
         }
     }
 
@@ -92,6 +95,11 @@ impl<'a> View<'a> {
         self.default_backup_volume.get_or_init(|| default_backup_volume(self.spec()))
     }
 
+    /// The same for those with a single instance.
+    pub(crate) fn unshared_backup_volume(&self) -> &VolumeClaimTemplate {
+        self.unshared_backup_volume.get_or_init(|| unshared_backup_volume(self.spec()))
+    }
+
     /// The backup volume of each shard of a database. None if it uses a bucket.
     pub(crate) fn backup_volume<'v>(
         &'v self,
@@ -99,6 +107,7 @@ impl<'a> View<'a> {
     ) -> Option<&'v VolumeClaimTemplate> {
         match configured_backup_location(self.spec(), database) {
             Some(location) => Some(&location.filesystem.as_ref()?.volume_claim_template),
+            None if is_single(database) => Some(self.unshared_backup_volume()),
             None => Some(self.default_backup_volume()),
         }
     }

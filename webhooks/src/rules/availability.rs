@@ -1,7 +1,9 @@
 //! Warnings about databases that get no primary, or that a single failure interrupts.
 
 use multigres_crds::kind::ChildKind;
-use multigres_crds::resolve::{MAX_WAL_SENDERS, TableGroupSource, section_is_managed, topology_is_managed};
+use multigres_crds::resolve::{
+    MAX_WAL_SENDERS, TableGroupSource, is_single, section_is_managed, topology_is_managed,
+};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultigresClusterSpec, PoolType};
 
@@ -10,22 +12,23 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::Database;
 use crate::report::quote;
+use crate::rules::single_instances::{has_only_singles, holds_elections};
 use crate::rules::text::table_group;
 
 rule!(
-    /// Databases get their first primary from an orchestrator.
+    /// Databases with standbys get their first primary from an orchestrator.
     W24 = cluster: no_orchestrator
 );
 
 fn no_orchestrator(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let spec = cx.new.spec();
-    let makes_databases = section_is_managed(spec, ChildKind::MultiShard) && !cx.new.databases.is_empty();
+    let makes_databases = section_is_managed(spec, ChildKind::MultiShard) && holds_elections(&cx.new);
     if !makes_databases || !cx.new.knows(&Path::new("spec.orchestrator")) {
         return;
     }
     let replicas = |spec: &MultigresClusterSpec| spec.orchestrator.as_ref()?.spec.as_ref()?.replicas;
     let has_none = replicas(spec) == Some(0);
-    if let Some(old) = &cx.old {
+    if let Some(old) = cx.old.as_ref().filter(|old| !has_only_singles(old)) {
         if has_none && replicas(old.spec()) != Some(0) && section_is_managed(spec, ChildKind::MultiOrch) {
             report.warn("orchestrator.spec.replicas is 0: no failover without the operator; use 1");
         }
@@ -56,7 +59,8 @@ fn many_instances(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// With fewer than three primary-eligible instances, writes stop while one is down.
+    /// With fewer than three primary-eligible instances, writes stop while one is down. With `AT_LEAST_1`, a lost volume also
+    /// loses the commits that are not archived.
     W06 = cluster: few_instances
 );
 
@@ -64,7 +68,12 @@ fn few_instances(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     for (database, group) in each_known_group(cx) {
         let eligible = group.pools.iter().filter(|pool| pool.type_ == PoolType::Replica);
         let instances: i32 = eligible.map(|pool| pool.fields.replicas()).sum();
-        if instances < 3 {
+        if is_single(&database.template.spec) {
+            report.warn(format!(
+                "{} has one instance: a restart or a lost node stops it, and a lost volume loses commits",
+                table_group(&database.template.name, group.name)
+            ));
+        } else if instances < 3 {
             report.warn(format!(
                 "writes stop while one instance is down: only {instances} can become primary in {}",
                 table_group(&database.template.name, group.name)
@@ -112,7 +121,7 @@ rule!(
 fn single_etcd(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let spec = cx.new.spec();
     let replicas = spec.global_topo_server.managed_spec.as_ref().and_then(|etcd| etcd.replicas);
-    if topology_is_managed(spec) && replicas == Some(1) {
+    if topology_is_managed(spec) && replicas == Some(1) && !has_only_singles(&cx.new) {
         report.warn("etcd has 1 replica: while it is down, no failover is possible");
     }
     for etcd in cx.new.cell_etcds().filter(|etcd| etcd.replicas == 1) {

@@ -2,7 +2,7 @@
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::quantity::{Nanos, Quantity};
-use multigres_crds::resolve::{backup_setting, configured_backup_location};
+use multigres_crds::resolve::{backup_setting, configured_backup_location, is_single};
 use multigres_crds::schedule::{self, Schedule};
 use multigres_crds::v1alpha1::{BackupRetention, BackupSchedule, BackupType, VolumeClaimTemplate};
 
@@ -61,7 +61,7 @@ pub fn gibibytes(size: Nanos) -> String {
 }
 
 rule!(
-    /// Without a location for backups, every shard needs a shared volume of the default StorageClass. A backup volume
+    /// Without a location for backups, every shard with standbys needs a shared volume of the default StorageClass. A backup volume
     /// needs room for the backups that are kept.
     W11 = cluster: backup_volumes
 );
@@ -71,7 +71,10 @@ fn backup_volumes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     if !manages_databases(view) {
         return;
     }
-    if view.databases.iter().any(|database| has_default(view, database))
+    if view
+        .databases
+        .iter()
+        .any(|database| has_default(view, database) && !is_single(&database.template.spec))
         && let Some(Quantity(size)) =
             storage(view.default_backup_volume()).filter(|size| size.value().is_some())
     {

@@ -73,7 +73,7 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let written = spec.field("durabilityPolicy");
         if is != was && old.knows(&written) {
             let message = format!(
-                "cannot be changed from {was} to {is}: Multigres reads it only when a shard is bootstrapped; set it back to {was}"
+                "cannot be changed from {was} to {is}: Multigres reads it only when a shard is bootstrapped; set it back to {was}, and restore the database to a new one"
             );
             report.error(&written, Reason::Forbidden, is, message);
         }

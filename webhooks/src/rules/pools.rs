@@ -179,7 +179,11 @@ fn enough_instances(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 /// True if all values are known that determine how many instances can become primary, and in which cells.
-fn is_known(cx: &ClusterContext<'_>, database: &Database<'_>, group: &TableGroupSource<'_>) -> bool {
+pub(super) fn is_known(
+    cx: &ClusterContext<'_>,
+    database: &Database<'_>,
+    group: &TableGroupSource<'_>,
+) -> bool {
     let knows = |pool: FieldPath, field: &str| cx.new.knows(pool.field(field));
     cx.new.unknown().is_empty()
         || group.pools.iter().all(|pool| {
@@ -221,14 +225,17 @@ fn shortage<'p>(
     }
     if pool_count == 0 {
         let message = format!(
-            "no instance of this shard can become primary, and {name} needs 2 instances that can; add a pool of type replica"
+            "no instance of this shard can become primary, and {name} needs {} that can; add a pool of type replica",
+            count(policy.copies(), "instance")
         );
         Some(("type", "none".to_owned(), message))
-    } else if instances < DurabilityPolicy::COPIES {
+    } else if instances < policy.copies() {
+        let other =
+            if instances == 1 { "set durabilityPolicy to AT_LEAST_1" } else { "add a pool of type replica" };
         let message = format!(
-            "{} can become primary in this shard, and {name} needs {}; raise replicas, or add a pool of type replica",
+            "{} can become primary in this shard, and {name} needs {}; raise replicas, or {other}",
             count(instances, "instance"),
-            DurabilityPolicy::COPIES
+            policy.copies()
         );
         Some(("replicas", instances.to_string(), message))
     } else if in_one_cell && !policy.is_met_in(1) {

@@ -174,6 +174,9 @@ impl InstanceChange {
 
     /// Describes the steps that reach the same result safely.
     fn advice(&self) -> String {
+        if self.policy.is_single() {
+            return "keep its pool and its cell, or restore the database to a new one".to_owned();
+        }
         // Pool names are unique in a shard, so a moved pool needs a temporary name.
         let (new, renamed) = self.new.without_names_of(&self.old);
         let names = renamed.iter().map(|(pool, name)| {

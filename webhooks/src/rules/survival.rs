@@ -12,6 +12,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::report::quote;
 use crate::rules::availability::each_known_group;
+use crate::rules::single_instances::holds_elections;
 use crate::rules::text::{count, table_group};
 
 /// Number of table groups that get a warning of their own.
@@ -71,7 +72,7 @@ rule!(
 fn loss_of_a_node(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let spec = cx.new.spec();
     if spec.cells.templates.len() == 1
-        && !cx.new.databases.is_empty()
+        && holds_elections(&cx.new)
         && section_is_managed(spec, ChildKind::MultiOrch)
         && cx.new.knows(&Path::new("spec.orchestrator"))
         && orchestrators_per_cell(spec) == 1

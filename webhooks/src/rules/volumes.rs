@@ -108,7 +108,8 @@ rule!(
 
 fn shrinking(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     each_kept_volume(cx, |kept| {
-        let is_default = ptr::eq(kept.new.claim, cx.new.default_backup_volume());
+        let is_default = ptr::eq(kept.new.claim, cx.new.default_backup_volume())
+            || ptr::eq(kept.new.claim, cx.new.unshared_backup_volume());
         check_size(kept, is_default.then_some(&BACKUP_SIZE), report);
     });
 }

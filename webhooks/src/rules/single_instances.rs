@@ -1,0 +1,131 @@
+//! The rule for databases with a single instance.
+
+use multigres_crds::resolve::is_single;
+use multigres_crds::revision::Feature;
+
+use crate::document::path::Path;
+use crate::engine::child::ChildSpec;
+use crate::engine::findings::Reporter;
+use crate::engine::rule::{ChildContext, ClusterContext, rule};
+use crate::engine::view::View;
+use crate::report::Reason;
+use crate::rules::pools::is_known;
+
+const POLICY: &str = "spec.durabilityPolicy";
+
+rule!(
+    /// With `AT_LEAST_1`, a shard has no second instance, which could lack commits. The policy needs `workloadRevision` 7.
+    C40 = cluster: only_instance, child: only_instance_of_shard
+);
+
+fn only_instance(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    cx.new.each_database(|path, database| {
+        if is_single(&database.template.spec) {
+            let groups = database.groups.iter().filter(|group| is_known(cx, database, group));
+            let instances = groups.fold(0, |most, group| group.instances().max(most));
+            check(&path.field(POLICY), instances, cx.new.spec().workload_revision, report);
+        }
+    });
+}
+
+fn only_instance_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
+    let ChildSpec::MultiShard(spec) = cx.new.spec else { return };
+    if spec.durability_policy.is_single() && cx.new.knows(&Path::new("spec.pools")) {
+        let instances = spec.pools.iter().map(|pool| pool.replicas).fold(0, i32::saturating_add);
+        check(&Path::new(POLICY), instances, spec.pods.workload_revision, report);
+    }
+}
+
+fn check(path: &Path<'_>, instances: i32, revision: Option<i32>, report: &mut Reporter<'_>) {
+    if instances > 1 {
+        let message = format!(
+            "AT_LEAST_1 is for one instance, but a shard has {instances}; keep one, or use AT_LEAST_2, which existing data \
+             gets by a restore"
+        );
+        report.error(path, Reason::Invalid, instances, message);
+    }
+    if !Feature::PoolerRole.is_in(revision) {
+        let message = "AT_LEAST_1 needs newer pod templates; set workloadRevision to 7";
+        report.error(path, Reason::Forbidden, "AT_LEAST_1", message);
+    }
+}
+
+/// True if a cluster has a database with standbys.
+pub(super) fn holds_elections(view: &View<'_>) -> bool {
+    view.databases.iter().any(|database| !is_single(&database.template.spec))
+}
+
+/// True if a cluster has databases, and none with standbys.
+pub(super) fn has_only_singles(view: &View<'_>) -> bool {
+    !view.databases.is_empty() && !holds_elections(view)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use crate::engine::testing::{create, update};
+    use crate::testing::{Edit, FULL, SHORT, edit, small};
+
+    fn pool(field: &str, value: Value) -> Edit {
+        edit(FULL, &format!("/spec/tableGroups/0/shardTemplate/pools/{field}"), value)
+    }
+
+    fn single() -> Vec<Edit> {
+        vec![
+            edit("/spec", "/workloadRevision", json!(7)),
+            edit(FULL, "/spec/durabilityPolicy", json!("AT_LEAST_1")),
+            pool("0/replicas", json!(1)),
+            pool("1/replicas", json!(0)),
+        ]
+    }
+
+    #[test]
+    fn the_only_instance_stays_alone_and_in_its_place() {
+        const POOLS: &str = "tableGroups[0].shardTemplate.pools";
+        for (id, change, reason, field) in [
+            ("C40", pool("0/replicas", json!(2)), "Invalid", "durabilityPolicy"),
+            ("C40", pool("1/replicas", json!(1)), "Invalid", "durabilityPolicy"),
+            ("C40", edit("/spec", "/workloadRevision", json!(6)), "Forbidden", "durabilityPolicy"),
+            (
+                "C12",
+                pool("0/replicas", json!(0)),
+                "Invalid",
+                "tableGroups[0].shardTemplate.pools[0].replicas",
+            ),
+            (
+                "U11",
+                edit(FULL, "/spec/durabilityPolicy", json!("AT_LEAST_2")),
+                "Forbidden",
+                "durabilityPolicy",
+            ),
+            ("U13", pool("0/name", json!("other")), "Forbidden", POOLS),
+        ] {
+            create(id, &[(single(), &[])]);
+            let error = format!("{reason} spec.databases.templates[1].spec.{field}");
+            update(id, &[(single(), vec![change], &[&error])]);
+        }
+    }
+
+    #[test]
+    fn the_warnings_are_about_the_instance_and_not_about_elections() {
+        let alone = |orchestrators: i32| {
+            let others = vec![
+                edit(SHORT, "", json!(null)),
+                edit("/spec", "/cells/templates/1", json!(null)),
+                edit("/spec", "/globalTopoServer/managedSpec", json!({"replicas": 1})),
+                edit("/spec", "/orchestrator", json!({"spec": {"replicas": orchestrators}})),
+            ];
+            [single(), others].concat()
+        };
+        let risk = "\"full/default\" has one instance: a restart or a lost node stops it, and a lost volume loses commits";
+        create("W06", &[(alone(0), &[risk])]);
+        for id in ["W08", "W11", "W24", "W36"] {
+            create(id, &[(alone(0), &[]), (alone(1), &[])]);
+        }
+        let standbys = edit("/spec", "/databases", small()["spec"]["databases"].clone());
+        let needed =
+            "orchestrator.spec.replicas is 0: databases get no primary without an orchestrator; use 1";
+        update("W24", &[(alone(0), vec![standbys], &[needed])]);
+    }
+}
