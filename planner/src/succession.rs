@@ -43,9 +43,11 @@ pub enum Refusal {
     OtherRule,
 }
 
-/// True if the recruited voters can acknowledge commits, and the others cannot.
+/// True if the recruited voters can acknowledge commits, and the others cannot. A single instance is never elected, because
+/// its pooler would refuse the promotion.
 pub fn can_elect(cohort: &[Voter], policy: DurabilityPolicy) -> bool {
-    is_quorum(cohort, policy, |voter| voter.recruited.is_some())
+    !policy.is_single()
+        && is_quorum(cohort, policy, |voter| voter.recruited.is_some())
         && !is_quorum(cohort, policy, |voter| voter.recruited.is_none())
 }
 

@@ -147,6 +147,7 @@ pub(super) fn requested(shard: &ShardState, memory: &ShardMemory) -> Option<(Ans
     let request = shard.handovers.request.as_ref()?;
     let ended = |message: String| Some((Answer { has_ended: true, message }, None));
     let step = match primary(shard).filter(|_| shard.roles.is_led()) {
+        _ if shard.durability.is_single() => return ended("the shard has only one instance".to_owned()),
         _ if shard.handovers.is_under_way => Some(Err(Wait::Handover)),
         Some(pod) if pod.name != request.from => return ended(format!("pod {} is the primary", pod.name)),
         Some(pod) => switch(shard, memory, pod, request.to.as_deref(), request.at.0),

@@ -117,8 +117,25 @@ pub(super) fn of_half_promoted(shard: &ShardState, memory: &ShardMemory) -> Opti
     (shard.now.since(period.first) >= ABANDONED_AFTER).then(|| Action::Reelect(pod.clone()))
 }
 
+/// Proposes to restart a single instance that runs, but does not lead. Only its start makes it the primary.
+fn of_single(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
+    let fault = HiddenFault::UnfinishedPromotion;
+    let (name, _) = shard.roles.members.iter().find(|(_, member)| {
+        !member.unsure && (member.hidden_fault == Some(fault) || member.role == Some(Role::Standby))
+    })?;
+    let pod = shard.living(name)?;
+    may_go(shard, name, Purpose::Depose).ok()?;
+    // It also looks like this during its first backup.
+    let is_due = pod.ready_for.min(memory.without_primary(shard.now)) >= EVICTION_INTERVAL
+        && shard.now >= memory.faults.next_eviction;
+    is_due.then(|| Action::end(pod, Cause::Fault(fault)))
+}
+
 /// Proposes to end the pod of the primary.
 pub(super) fn propose(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
+    if shard.durability.is_single() {
+        return of_single(shard, memory);
+    }
     let primary = shard.living(shard.roles.primary.as_ref()?)?;
     let works = shard.roles.is_led() && shard.has_copies_without("");
     if works || shard.now < memory.faults.next_eviction {

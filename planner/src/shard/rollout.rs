@@ -67,9 +67,13 @@ fn idle_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
             Ok(()) => Ok(remove(shard, pool, pod)),
         }
     });
-    let replacements = shard.outdated().filter(|(pod, _)| is_idle(shard, pod)).map(|(pod, why)| {
-        may_go(shard, &pod.name, Purpose::ReplaceIdle).map(|()| Action::end(pod, Cause::Idle(why.clone())))
-    });
+    // No other instance takes over from a single one, and the new template may be what it needs to start.
+    let is_down_alone = |pod: &Pod| shard.durability.is_single() && !pod.serving && !shard.roles.is_led();
+    let replacements =
+        shard.outdated().filter(|(pod, _)| is_idle(shard, pod) || is_down_alone(pod)).map(|(pod, why)| {
+            may_go(shard, &pod.name, Purpose::ReplaceIdle)
+                .map(|()| Action::end(pod, Cause::Idle(why.clone())))
+        });
     removals.chain(replacements).min_by_key(Result::is_err)
 }
 

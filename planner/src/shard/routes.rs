@@ -56,10 +56,13 @@ pub struct ReadRoutes {
 
 impl ReadRoutes {
     /// The pods that serve reads instead of the `current` ones: the readers that keep up, or else such voters. Without a
-    /// known primary, they stay.
+    /// known primary, they stay. A single instance serves them itself.
     pub fn choose(&mut self, shard: &ShardState, current: &BTreeSet<String>) -> BTreeSet<String> {
         let roles = &shard.roles;
         let Some(written) = roles.written else { return current.clone() };
+        if shard.durability.is_single() {
+            return roles.primary.iter().cloned().collect();
+        }
         if self.term != roles.term {
             *self = Self { term: roles.term, ..Self::default() };
         }

@@ -88,7 +88,7 @@ pub(super) enum Guard {
     Settled,
     /// Commits get enough copies without the instance.
     Copies,
-    /// Like that, unless the instance is one of only two voters, whose writes may wait until it is back.
+    /// Like that, unless the instance is the only one, or one of only two voters, whose writes may wait until it is back.
     CopiesOrPair,
     /// The shard can do without the vote of an instance whose new pod would be a reader. That one is missing in each
     /// election, until a primary that serves writes removes it from the cohort.
@@ -193,7 +193,9 @@ impl Guard {
                 let new_cohort = shard.has_new_cohort.then_some(Wait::NewCohort);
                 pod(&|pod| pod.ready_for < pause).map(Wait::JustReady).or(new_cohort)
             }
-            Self::CopiesOrPair if shard.rolls_pairs && shard.is_pair() => None,
+            Self::CopiesOrPair if shard.durability.is_single() || (shard.rolls_pairs && shard.is_pair()) => {
+                None
+            }
             Self::Copies | Self::CopiesOrPair => {
                 (!shard.has_copies_without(leaving)).then(|| Wait::Copies(leaving.to_owned()))
             }

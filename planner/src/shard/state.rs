@@ -246,7 +246,8 @@ impl ShardState {
             Some(pod) => pod.ready_for < JOINS_WITHIN && (is_unsteady || !self.roles.has_joined(name)),
             None => true,
         };
-        self.pod_names().iter().filter(|name| !self.roles.is_reader(name)).any(is_awaited)
+        !self.durability.is_single()
+            && self.pod_names().iter().filter(|name| !self.roles.is_reader(name)).any(is_awaited)
     }
 
     /// True if something must be replaced or removed, or is in progress.

@@ -11,6 +11,7 @@ mod removal;
 mod repair;
 mod rollout;
 mod routes;
+mod single;
 mod steady_status;
 mod world;
 
