@@ -180,7 +180,7 @@ impl ImpactCalculator {
         let reasons = Reasons {
             revision: revision(&before, new),
             parameters: parameters(&before, &after),
-            pairs: pairs(&after),
+            outages: outages(&after),
         };
         let mut consequences = release::released(&before, new);
         consequences.extend(roots::departures(&served, &after, new));
@@ -213,23 +213,24 @@ struct Reasons {
     revision: Option<String>,
     /// Changed parameters of PostgreSQL.
     parameters: BTreeMap<ShardName, String>,
-    /// See [`pairs`].
-    pairs: BTreeSet<Part>,
+    /// See [`outages`].
+    outages: BTreeMap<Part, &'static str>,
 }
 
-/// The pools of voters whose shard has only two, and is rolled out nevertheless.
-fn pairs(children: &Children) -> BTreeSet<Part> {
-    let shards = children.shards.iter().map(|shard| &shard.spec).filter(|shard| {
-        shard.pods.has(Feature::PairRollouts)
-            && shard.voting_pools().map(|pool| pool.replicas).sum::<i32>() == 2
-    });
-    shards
-        .flat_map(|shard| {
-            shard
-                .voting_pools()
-                .map(move |pool| Part::Pool { shard: ShardName::of(shard), pool: pool.name.clone() })
-        })
-        .collect()
+/// The pools whose shard has too few voters to serve during a rollout, each with the effect.
+fn outages(children: &Children) -> BTreeMap<Part, &'static str> {
+    let mut outages = BTreeMap::new();
+    for shard in children.shards.iter().map(|shard| &shard.spec) {
+        let effect = match shard.voting_pools().map(|pool| pool.replicas).sum::<i32>() {
+            1 if shard.durability_policy.is_single() => "the database stops while its only instance restarts",
+            2 if shard.pods.has(Feature::PairRollouts) => "writes wait while one of its two voters restarts",
+            _ => continue,
+        };
+        for pool in shard.voting_pools() {
+            outages.insert(Part::Pool { shard: ShardName::of(shard), pool: pool.name.clone() }, effect);
+        }
+    }
+    outages
 }
 
 /// Describes for each shard the first parameter of PostgreSQL that changes, and counts the others.
@@ -330,9 +331,8 @@ fn restarts(before: &Parts, after: &Parts, reasons: &Reasons) -> Vec<Consequence
             *moves.entry(shard).or_default() += pods;
         } else if let Some(shard) = part.shard() {
             shards.entry(shard).or_insert_with(|| (0, why.clone())).0 += pods;
-            if reasons.pairs.contains(part) {
-                let line = format!("{shard}: writes wait while one of its two voters restarts");
-                lines.push((Disruption::InstancesRestarted, line));
+            if let Some(effect) = reasons.outages.get(part) {
+                lines.push((Disruption::InstancesRestarted, format!("{shard}: {effect}")));
             }
         } else {
             let pods = restart(pods, if after.is_deployment() { "" } else { " one at a time" });

@@ -1,6 +1,7 @@
 mod approval;
 mod fields;
 mod roots;
+mod single;
 
 use generators::admissible;
 use multigres_webhooks::knowledge::impact::READABLE;

@@ -107,8 +107,8 @@ fn durability_policy(policy: Durability) -> DurabilityPolicy {
     DurabilityPolicy {
         policy_name: policy.as_str().to_owned(),
         quorum_type: QuorumType::from_str_name(policy.quorum_type()).unwrap_or_default().into(),
-        required_count: Durability::COPIES,
-        description: format!("At least {} {of} must acknowledge", Durability::COPIES),
+        required_count: policy.copies(),
+        description: format!("At least {} {of} must acknowledge", policy.copies()),
         ..DurabilityPolicy::default()
     }
 }

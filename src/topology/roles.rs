@@ -17,7 +17,7 @@ pub use self::vacancy::{OPERATOR, ballots, newest_rule, vacancy, with_third_vote
 use super::cohort::CohortLeader;
 use super::poolers::LoginFailure;
 use super::proto::multigres::id::ComponentType;
-use super::proto::multigres::{Id, Status};
+use super::proto::multigres::{Id, PoolerType, Status};
 
 impl From<&PoolerId> for Id {
     fn from(PoolerId { cell, name }: &PoolerId) -> Self {
@@ -87,12 +87,16 @@ fn initialized(poolers: &[ObservedPooler], unseen: &[String]) -> Truth {
     }
 }
 
-/// True if enough standbys acknowledge the primary's writes. With every policy, a commit needs a second copy from a
+/// True if enough standbys acknowledge the primary's writes. Except with `AT_LEAST_1`, a commit needs a second copy from a
 /// member of the cohort. Unknown if a living member does not stream yet, because it may have just started.
 fn acknowledged(leader: &ObservedPooler, poolers: &[ObservedPooler], durability: DurabilityPolicy) -> Truth {
     let id = leader.id();
     let counts = |member: &&Id| **member != id && (durability.is_met_in(1) || member.cell != id.cell);
     let cohort = leader.rule().map_or(&[][..], |rule| &rule.cohort_members);
+    if durability.is_single() && matches!(cohort, [only] if *only == id) {
+        // Its pooler notices only after some seconds that PostgreSQL has started as a primary.
+        return if leader.record.r#type() == PoolerType::Primary { Truth::True } else { Truth::Unknown };
+    }
     let seen = |member: &Id| poolers.iter().find(|observed| observed.id() == *member);
     let others: Vec<Option<&ObservedPooler>> = cohort.iter().filter(counts).map(seen).collect();
     if others.iter().flatten().any(|other| other.streams() && !other.is_astray(leader)) {

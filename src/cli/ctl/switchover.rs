@@ -167,6 +167,10 @@ fn check_successor(shard: &MultiShardSpec, pod: &str) -> anyhow::Result<()> {
 
 /// The pod of the primary, if the planner would let it hand over, or let a rollout evict it.
 fn movable<'s>(shard: &'s MultiShard, backups: &[MultigresBackup]) -> anyhow::Result<&'s str> {
+    ensure!(
+        !shard.spec.durability_policy.is_single(),
+        "it has only one instance; for more, restore it to a new database"
+    );
     let status = shard.status.clone().unwrap_or_default();
     let ready = condition(&status.conditions, READY);
     match ready {
@@ -301,6 +305,8 @@ mod tests {
         assert!(movable(&small, &[]).is_ok(), "a handover gives up no copy");
         small.spec.paused = true;
         assert!(movable(&small, &[]).unwrap_err().to_string().contains("durability policy"));
+        small.spec.durability_policy = multigres_crds::v1alpha1::DurabilityPolicy::AtLeast1;
+        assert!(movable(&small, &[]).unwrap_err().to_string().contains("only one instance"));
     }
 
     #[test]

@@ -66,7 +66,7 @@ pub async fn report(
         (Truth::True, Truth::True) => false,
         (Truth::True, _) => ready == expected.len(),
         (Truth::Unknown, _) if roles.unseen.is_empty() => true,
-        _ => i32::try_from(ready).is_ok_and(|ready| ready >= DurabilityPolicy::COPIES),
+        _ => i32::try_from(ready).is_ok_and(|ready| ready >= state.durability.copies()),
     };
     let is_busy = (decision.rollout_wait.is_some() && !state.is_paused)
         || decision.proven_roles.is_some()

@@ -5,9 +5,8 @@ use proptest::prelude::*;
 
 use super::super::proto::multigres::id::ComponentType;
 use super::super::proto::multigres::{
-    ConsensusStatus, MultiPooler, PoolerPosition, PoolerServingStatus, PoolerType, PostgresAction,
-    PostgresStatus, PrimaryConnInfo, RuleNumber, ShardRule, StandbyReplicationStatus, StatusResponse,
-    TermRevocation,
+    ConsensusStatus, MultiPooler, PoolerPosition, PoolerServingStatus, PostgresAction, PostgresStatus,
+    PrimaryConnInfo, RuleNumber, ShardRule, StandbyReplicationStatus, StatusResponse, TermRevocation,
 };
 use super::super::registered::Pooler;
 use super::*;

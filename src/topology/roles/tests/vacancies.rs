@@ -101,3 +101,23 @@ fn a_cohort_of_two_elects_only_together_with_the_third_voter() {
         assert_eq!(roles(&poolers, [], AtLeast2).vacancy.is_some(), expected, "{case}");
     }
 }
+
+#[test]
+fn a_primary_serves_alone_only_if_both_the_policy_and_its_rule_say_so() {
+    let mut alone = says("a", "a", 1, 0);
+    let consensus = alone.answer.as_mut().unwrap().consensus_status.as_mut().unwrap();
+    consensus.current_position.as_mut().unwrap().rule.as_mut().unwrap().cohort_members.truncate(1);
+    for (pooler, policy, expected) in [
+        (alone.clone(), DurabilityPolicy::AtLeast1, True),
+        (
+            ObservedPooler::new(record("a", PoolerType::Replica), alone.answer.clone()),
+            DurabilityPolicy::AtLeast1,
+            Unknown,
+        ),
+        (alone, AtLeast2, Unknown),
+        (says("a", "a", 1, 0), DurabilityPolicy::AtLeast1, Unknown),
+    ] {
+        let seen = roles(&[pooler], [], policy);
+        assert_eq!((seen.serving_writes, seen.vacancy), (expected, None), "{policy:?}");
+    }
+}

@@ -1,0 +1,80 @@
+# shellcheck shell=sh
+# `check` fails, and says why, if the only instance of a shard must not serve its data. `prepare` also makes it the primary.
+# $POD is the pod of that instance, $POOLER the id of its pooler, and $DATABASE the database with the consensus.
+set -eu
+VOLUME=${PGDATA%/*}
+# This file is empty while the instance becomes the primary, and then has the id of its pooler. It is part of each later
+# backup, and a restore removes it.
+MARK=$PGDATA/multigres/single
+RESTORE='run kubectl multigres restore, which recovers what was archived'
+
+refuse() {
+    echo "$1"
+    exit 1
+}
+
+# True if a copy of a backup may lack commits. The instance has archived a new timeline before it accepted the first one.
+may_lack_commits() {
+    [ ! -s "$MARK" ] || return 0
+    timeline=$(sed -n 's/^START TIMELINE: //p' "$PGDATA/backup_label")
+    files=$(pgbackrest --stanza=multigres --config="${PGBACKREST_CONFIG:-$VOLUME/pgbackrest/pgbackrest.conf}" \
+        --recurse repo-ls archive/multigres) || refuse 'the archive cannot be read. Make the repository readable'
+    case $files in *"/$(printf %08X $((timeline + 1))).history"*) return 0 ;; esac
+    return 1
+}
+
+check() {
+    [ "$(uname -n)" = "$POD" ] || refuse "with AT_LEAST_1, only pod $POD may run. Remove this instance"
+    if [ -e "$VOLUME/.multigres-bootstrap-in-progress" ]; then
+        [ -z "$HAD_BACKUP" ] || refuse 'the data is lost, and no backup can be read. Bring one of them back'
+        # The pooler discards this data after the first backup.
+        exit 0
+    elif [ -f "$PGDATA/backup_label" ]; then
+        ! may_lack_commits ||
+            refuse "the only instance has lost its data, and the backups may lack the last commits. Bring its volume back, or $RESTORE"
+    elif [ ! -e "$MARK" ]; then
+        refuse "its volume is from a shard with several instances, and may lack commits. Create the database with its former durabilityPolicy, or $RESTORE"
+    fi
+}
+
+sql() {
+    PGOPTIONS='-c search_path=pg_catalog -c statement_timeout=0 -c default_transaction_read_only=off' \
+        psql -XwqAt -v ON_ERROR_STOP=1 -v pooler="$POOLER" -h "$VOLUME/pg_sockets" -p 5432 -U postgres -d "$DATABASE"
+}
+
+# Promotes the data, and writes the rule of the consensus, while neither the pooler nor a client can log in.
+appoint() {
+    mkdir -p "${MARK%/*}"
+    touch "$MARK"
+    sync "$MARK" "${MARK%/*}"
+    [ ! -f "$PGDATA/standby.signal" ] || mv "$PGDATA/standby.signal" "$PGDATA/recovery.signal"
+    echo 'local all postgres trust' >"$VOLUME/single_hba.conf"
+    # The socket is the usual one, because the check for hangs uses it. A hot standby would need the limits of the backup.
+    pg_ctl start -s -t 86400 -D "$PGDATA" -l "${POSTGRESQL_LOG:-/dev/null}" -o "-c listen_addresses= -c port=5432" \
+        -o "-c unix_socket_directories=$VOLUME/pg_sockets -c hba_file=$VOLUME/single_hba.conf -c hot_standby=off"
+    trap 'pg_ctl stop -s -D "$PGDATA"' EXIT
+    until pg_isready -q -h "$VOLUME/pg_sockets" -p 5432 -U postgres -d "$DATABASE"; do
+        pg_ctl status -D "$PGDATA" >/dev/null
+        sleep 0.2
+    done
+    # With a count of 1, an orchestrator could demote the instance for good. Multigres leaves a rule with 0 alone.
+    sql <<'SQL'
+update multigres.current_rule
+set coordinator_term = coordinator_term + 1, leader_subterm = 0, leader_id = :'pooler', cohort_members = array[:'pooler'],
+    durability_required_count = 0, created_at = now();
+SQL
+    trap - EXIT
+    # This waits for the archiver.
+    pg_ctl stop -s -t 86400 -D "$PGDATA"
+    for file in "$PGDATA"/pg_wal/archive_status/*.history.ready; do
+        [ ! -e "$file" ] || refuse 'the new timeline is not archived. Make the repository writable'
+    done
+    echo "$POOLER" >"$MARK"
+    sync "$MARK"
+}
+
+check
+[ "$1" = prepare ] || exit 0
+grep -qsxF "$POOLER" "$MARK" || appoint
+# Nobody would promote a standby.
+rm -f "$PGDATA/standby.signal"
