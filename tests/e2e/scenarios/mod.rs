@@ -44,6 +44,7 @@ mod restore;
 mod rollout;
 mod scaling;
 mod shards;
+mod single;
 mod sizing;
 mod speed;
 mod stranded;
@@ -83,6 +84,7 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
         network_policies::NAMESPACE,
         password::NAMESPACE,
         rollout::NAMESPACE,
+        single::NAMESPACE,
         stranded::NAMESPACE,
     ];
     [two_cells().namespace].into_iter().chain(bringup::NAMESPACES).chain(sizing::NAMESPACES).chain(own)
@@ -307,6 +309,7 @@ pub const SCENARIOS: &[Scenario] = &[
         shards::each_shard_is_restored_from_a_bucket,
         "Shards fail over, and are restored from a bucket"
     ),
+    scenario!(single::one_instance_restarts_and_becomes_three, "A database has one instance"),
     soak!(handover::two_voters_are_rolled_out, "A shard has two voters"),
     soak!(readers::a_reader_follows_each_primary, "A shard with a reader fails over"),
     soak!(speed::revisions_are_compared, "The speed of two revisions"),
