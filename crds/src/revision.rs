@@ -102,6 +102,8 @@ pub enum Feature {
     FallbackElections,
     /// The keepalives are about as quick as an election by the operator.
     QuickKeepalives,
+    /// An image of PostgreSQL needs neither a user with the id of the pods nor the variable `LANG`.
+    AnyUser,
 }
 
 impl Feature {
@@ -141,7 +143,8 @@ impl Feature {
             | Self::LongTransactions
             | Self::PoolerRole
             | Self::FallbackElections
-            | Self::QuickKeepalives => REVISION_7,
+            | Self::QuickKeepalives
+            | Self::AnyUser => REVISION_7,
         }
     }
 

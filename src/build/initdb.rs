@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::core::v1::Container;
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{Initdb, MultiShardSpec, ShardPool};
+use multigres_crds::v1alpha1::{Initdb, MultiShardSpec, PodSettings, ShardPool};
 
 use super::container::{container, literal};
 use super::pooler::{DATA, POOLER_DIR};
@@ -22,12 +22,18 @@ pub fn flag(shard: &MultiShardSpec) -> Option<String> {
 
 /// The init container that tries the user's settings. A pooler would only repeat its attempt without end.
 pub fn check(shard: &MultiShardSpec, pool: &ShardPool) -> Option<Container> {
+    let script = [default_locale(&shard.pods), include_str!("initdb.sh")].concat();
     Some(Container {
-        command: Some(["sh", "-c", include_str!("initdb.sh"), "sh"].map(str::to_owned).into()),
+        command: Some(["sh", "-c", script.as_str(), "sh"].map(str::to_owned).into()),
         args: Some(arguments(shard.initdb.as_deref()?)),
         volume_mounts: Some(vec![volume::mount(DATA, POOLER_DIR)]),
         ..container(CHECK_INITDB, &pool.postgres.image, &pool.postgres.resources)
     })
+}
+
+/// The line of a script that sets the locale of the official images, if an image has none. initdb would choose `SQL_ASCII`.
+pub fn default_locale(pods: &PodSettings) -> &'static str {
+    if pods.has(Feature::AnyUser) { "export LANG=\"${LANG:-en_US.UTF-8}\"\n" } else { "" }
 }
 
 fn arguments(Initdb { encoding, locale, collation, icu_locale }: &Initdb) -> Vec<String> {

@@ -1,6 +1,9 @@
-//! Gives a name to a user id that the platform has assigned, because initdb refuses a user without one.
+//! Gives a name to the user id of a pod, because initdb refuses a user without one. An image may not know the id: those of
+//! CloudNativePG have user 26, and a platform may assign any.
 
 use k8s_openapi::api::core::v1::{Container, PodTemplateSpec, VolumeMount};
+use multigres_crds::resolve::image_name;
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{PodSettings, ShardPool};
 
 use super::container::{container, literal};
@@ -12,9 +15,11 @@ const SCRIPT: &str = r#"set -eu
 cat /etc/passwd >/users/passwd
 id -un >/dev/null 2>&1 || echo "multigres:x:$(id -u):$(id -g)::/tmp:/bin/sh" >>/users/passwd"#;
 
-/// Adds an init container that writes `/etc/passwd` for the containers with the pool's PostgreSQL, if ids are assigned.
+/// Adds an init container that writes `/etc/passwd` for the containers with the pool's PostgreSQL, if it may lack the id.
 pub fn add(template: &mut PodTemplateSpec, pool: &ShardPool, settings: &PodSettings) {
-    let Some(pod) = template.spec.as_mut().filter(|_| settings.assigned_user_ids == Some(true)) else {
+    let may_lack_id = settings.assigned_user_ids == Some(true)
+        || (settings.has(Feature::AnyUser) && image_name(&pool.postgres.image) != "pgctld");
+    let Some(pod) = template.spec.as_mut().filter(|_| may_lack_id) else {
         return;
     };
     let init_containers = pod.init_containers.get_or_insert_default();

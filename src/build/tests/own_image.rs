@@ -33,6 +33,7 @@ fn pgctld_is_installed_into_images_without_it() {
     for set in pools {
         let pod = set.spec.unwrap().template.spec.unwrap();
         let expected = [
+("name-user", "postgres:15.3"),
             ("install-pgctld", defaults::POSTGRES_IMAGE),
             ("check-image", "postgres:15.3"),
             ("copy-data", "postgres:15.3"),
@@ -60,10 +61,31 @@ fn pgctld_is_installed_for_restores_and_drills() {
     let shard = shards(&stock()).next().unwrap();
     let job: Job = all("Job", &crate::build::restore::drill(&shard)).remove(0);
     let pod = job.spec.unwrap().template.spec.unwrap();
-    let expected = [("install-pgctld", defaults::POSTGRES_IMAGE), ("check-image", "postgres:15.3")];
+    let expected = [("name-user", "postgres:15.3"), ("install-pgctld", defaults::POSTGRES_IMAGE), ("check-image", "postgres:15.3")];
     assert_eq!(init_containers(&pod), expected);
     assert_eq!(container(&pod, "drill").command.as_ref().unwrap()[..2], RUN);
     assert!(pod.volumes.iter().flatten().any(|volume| volume.name == "multigres"));
+}
+
+#[test]
+fn each_container_of_an_own_image_knows_its_user_from_revision_7() {
+    for (revision, image, expected) in
+        [(7, "a/postgis:17", Some("/etc/passwd")), (6, "a/postgis:17", None), (7, "a/pgctld:v1", None)]
+    {
+        let mut shard = shards(&stock()).next().unwrap();
+        shard.spec.pods.workload_revision = Some(revision);
+        for pool in &mut shard.spec.pools {
+            image.clone_into(&mut pool.postgres.image);
+        }
+        let job: Job = all("Job", &crate::build::restore::drill(&shard)).remove(0);
+        let instances = pods(&shard.build(&Environment::default()));
+        for pod in instances.into_iter().chain(job.spec.unwrap().template.spec) {
+            for found in containers(&pod).into_iter().filter(|found| found.name != "name-user") {
+                let expected = expected.filter(|_| found.image.as_deref() == Some(image));
+                assert_eq!(mount_path(found, "users"), expected, "{revision}: {}", found.name);
+            }
+        }
+    }
 }
 
 /// Earlier clusters have no image with pgctld, whatever the name of their PostgreSQL image.
@@ -75,7 +97,7 @@ fn a_cluster_without_a_pgctld_image_only_checks_its_own() {
         let pod = set.spec.unwrap().template.spec.unwrap();
         assert_eq!(
             init_containers(&pod),
-            ["check-image", "copy-data", "pgctld"].map(|name| (name, "postgres:15.3"))
+            ["name-user", "check-image", "copy-data", "pgctld"].map(|name| (name, "postgres:15.3"))
         );
     }
 }

@@ -17,7 +17,7 @@ use crate::engine::view::{Database, View};
 use crate::report::{Reason, quote};
 pub(super) use postgres::PostgresImage;
 pub(super) use program::Program;
-pub(super) use reference::Reference;
+pub(crate) use reference::Reference;
 
 /// The supported major versions of PostgreSQL.
 const POSTGRES_MAJORS: RangeInclusive<u32> = 15..=18;

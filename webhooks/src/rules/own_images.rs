@@ -1,6 +1,7 @@
 //! Rules for PostgreSQL images that run pgctld and pgBackRest of another image.
 
 use multigres_crds::resolve::{pgctld_image, postgres_image};
+use multigres_crds::revision::Feature;
 
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
@@ -9,6 +10,7 @@ use crate::rules::images::{PostgresImage, Reference, used_by_pools};
 
 rule!(
     /// A PostgreSQL image needs pgctld and pgBackRest: its own, or those of `images.pgctld`, which run only on Debian.
+    /// It also needs the locale `en_US.UTF-8`, and user 999 before `workloadRevision` 7.
     W26 = cluster: missing_pgctld
 );
 
@@ -17,8 +19,10 @@ fn missing_pgctld(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         postgres: postgres_image(spec, database, pool),
         pgctld: pgctld_image(spec, database, pool),
     });
+    let spec = cx.new.spec();
+    let adds_user = Feature::AnyUser.is_in(spec.workload_revision) || spec.assigned_user_ids == Some(true);
     for (images, (database, _)) in images {
-        if let Some(problem) = images.problem() {
+        if let Some(problem) = images.problem(adds_user) {
             report.warn(format!("image {problem} ({})", quote(&database.template.name)));
         }
     }
@@ -35,13 +39,14 @@ struct Images<'a> {
 impl Images<'_> {
     /// Explains why pods certainly do not start with these images, according to their names. None if they may
     /// start.
-    fn problem(&self) -> Option<String> {
+    fn problem(&self, adds_user: bool) -> Option<String> {
         let is_brought = self.pgctld.is_some();
         let image = self.pgctld.unwrap_or(self.postgres);
         let reference = Reference::split(image);
         let lacks =
             |programs: &str| format!("{} lacks {programs}: set databases.images.pgctld", quote(image));
         let is_stock = is_brought || reference.is_stock_postgres();
+        let postgres = Reference::split(self.postgres);
         let problem = if is_stock && PostgresImage::named(self.postgres).is_not_debian() {
             Some(format!(
                 "{} is not based on Debian: pods will not start; use one that is",
@@ -51,6 +56,10 @@ impl Images<'_> {
             Some(lacks("pgctld and pgBackRest"))
         } else if is_brought && reference.is_copy_of("multigres") {
             Some(lacks("pgctld"))
+        } else if postgres.is_cloudnative() && postgres.tag().is_some_and(|tag| tag.contains("-minimal")) {
+            Some("type minimal of CloudNativePG lacks locale en_US.UTF-8: use type standard".to_owned())
+        } else if postgres.is_cloudnative() && !adds_user {
+            Some(format!("of CloudNativePG lacks user 999: set workloadRevision to {}", Feature::AnyUser.since()))
         } else {
             None
         };
@@ -99,6 +108,21 @@ mod tests {
                     &[],
                 ),
             ],
+        );
+    }
+
+    #[test]
+    fn an_image_of_cloudnativepg_needs_its_locales_and_revision_7() {
+        let with = |tag: &str, revision: i32| {
+            let mut edits = shared(&format!("ghcr.io/cloudnative-pg/postgresql:{tag}"), "a/pgctld:v0.1.0");
+            edits.push(edit("/spec", "/workloadRevision", json!(revision)));
+            edits
+        };
+        let user = "image of CloudNativePG lacks user 999: set workloadRevision to 7 (\"short\")";
+        let locale = "image type minimal of CloudNativePG lacks locale en_US.UTF-8: use type standard (\"short\")";
+        create(
+            "W26",
+            &[(with("17-standard-trixie", 7), &[]), (with("17.5", 6), &[user]), (with("17-minimal-trixie", 7), &[locale])],
         );
     }
 

@@ -131,6 +131,22 @@ impl Image {
         Self::postgres(&layer::POSTGRES_18, "18", tag)
     }
 
+    /// PostgreSQL 17, laid out like the images of CloudNativePG: with user 26, only `PATH`, and no stop signal. The id 999
+    /// has neither a name nor the directories of `postgres`.
+    pub fn cloudnative_17(tag: &str) -> Self {
+        let file = |name: &str| Source::Binary([env!("CARGO_MANIFEST_DIR"), "src/images", name].iter().collect());
+        let mut image = Self::postgres_17(tag)
+            .named(&format!("ghcr.io/cloudnative-pg/postgresql:{tag}"))
+            .with(file("passwd"), "etc/passwd")
+            .with(file("group"), "etc/group")
+            .without("run/.wh.postgresql")
+            .without("var/lib/.wh.postgresql");
+        image.settings.env.retain(|variable| variable.starts_with("PATH="));
+        image.settings.stop_signal.clear();
+        "26".clone_into(&mut image.settings.user);
+        image
+    }
+
     fn postgres(base: &'static Debian, major: &str, tag: &str) -> Self {
         let image = Self::new("postgres", []).named(&format!("docker.io/library/postgres:{tag}"));
         image.on_debian(base, "").like_official(major)

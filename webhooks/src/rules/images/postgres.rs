@@ -90,7 +90,7 @@ impl<'a> PostgresImage<'a> {
             parts.find_map(|part| numbers(part.strip_prefix("pg").or_else(|| part.strip_prefix("PG"))?));
         let leading = || {
             let tag =
-                ["postgres", "postgis", "pgrouting"].into_iter().find_map(|name| reference.tag_of(name))?;
+                ["postgres", "postgis", "pgrouting", "cloudnative-"].into_iter().find_map(|name| reference.tag_of(name))?;
             numbers(tag.split('-').next()?)
         };
         marked
@@ -118,6 +118,9 @@ mod tests {
             ("pgvector/pgvector:0.8.0-pg16-bookworm", Some((16, None))),
             ("timescale/timescaledb-ha:pg16.4-ts2.17", Some((16, Some(4)))),
             ("postgis/postgis:15-3.5", Some((15, None))),
+            ("ghcr.io/cloudnative-pg/postgresql:17.6-202509010807-standard-trixie", Some((17, Some(6)))),
+            ("ghcr.io/tensorchord/cloudnative-vectorchord:16-0.4.2", Some((16, None))),
+            ("ghcr.io/tensorchord/cloudnative-pgvecto.rs:16.5-v0.3.0", Some((16, Some(5)))),
             (defaults::POSTGRES_IMAGE, Some((17, Some(7)))),
             ("postgres", None),
             ("postgres:v17", None),

@@ -4,15 +4,13 @@
 const MAX_PATH: usize = 255;
 const OFFICIAL: &str = "library/";
 /// Images of PostgreSQL without pgctld and pgBackRest.
-const STOCK_POSTGRES: [&str; 15] = [
+const STOCK_POSTGRES: [&str; 13] = [
     "library/postgres",
     "ankane/pgvector",
     "bitnami/postgresql",
     "bitnamilegacy/postgresql",
     "chainguard/postgres",
     "citusdata/citus",
-    "cloudnative-pg/postgis",
-    "cloudnative-pg/postgresql",
     "paradedb/paradedb",
     "pgrouting/pgrouting",
     "pgvector/pgvector",
@@ -20,6 +18,13 @@ const STOCK_POSTGRES: [&str; 15] = [
     "supabase/postgres",
     "timescale/timescaledb",
     "timescale/timescaledb-ha",
+];
+/// Further ones, which are built for CloudNativePG.
+const CLOUDNATIVE: [&str; 4] = [
+    "cloudnative-pg/postgis",
+    "cloudnative-pg/postgresql",
+    "tensorchord/cloudnative-pgvecto.rs",
+    "tensorchord/cloudnative-vectorchord",
 ];
 /// Digest algorithms and the number of their hexadecimal digits.
 const DIGESTS: [(&str, usize); 3] = [("sha256", 64), ("sha384", 96), ("sha512", 128)];
@@ -98,7 +103,12 @@ impl<'a> Reference<'a> {
 
     /// True for PostgreSQL's official image, a copy of it in a mirror of Docker Hub, and other common images.
     pub fn is_stock_postgres(&self) -> bool {
-        self.is_official_postgres() || STOCK_POSTGRES.iter().any(|name| self.is_copy_of(name))
+        self.is_official_postgres() || self.is_cloudnative() || STOCK_POSTGRES.iter().any(|name| self.is_copy_of(name))
+    }
+
+    /// True for the common images of CloudNativePG's family, whose user is 26.
+    pub fn is_cloudnative(&self) -> bool {
+        CLOUDNATIVE.iter().any(|name| self.is_copy_of(name))
     }
 
     /// True if the path is this name, or ends with it after a slash.
