@@ -113,9 +113,9 @@ fn field_env(name: &str, path: &str) -> EnvVar {
     env_from(name, EnvVarSource { field_ref: Some(field), ..EnvVarSource::default() })
 }
 
-/// An environment variable from a key of a Secret with the same name.
-pub fn secret_env(name: &str, secret: &str, optional: Option<bool>) -> EnvVar {
-    let key = SecretKeySelector { name: secret.to_owned(), key: name.to_owned(), optional };
+/// An environment variable from a key of a Secret.
+pub fn secret_env(name: &str, secret: &str, key: &str, optional: Option<bool>) -> EnvVar {
+    let key = SecretKeySelector { name: secret.to_owned(), key: key.to_owned(), optional };
     env_from(name, EnvVarSource { secret_key_ref: Some(key), ..EnvVarSource::default() })
 }
 

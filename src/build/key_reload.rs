@@ -2,22 +2,23 @@
 
 use k8s_openapi::api::core::v1::{Probe, Volume, VolumeMount};
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::MultiShardSpec;
+use multigres_crds::v1alpha1::{CredentialsKeys, MultiShardSpec};
 
 use super::container::with_script_before;
 use super::{pgbackrest, volume};
 
 const KEYS: &str = "bucket-keys";
 const KEYS_PATH: &str = "/var/run/secrets/bucket";
-const FILES: [&str; 3] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
+const FILES: [&str; 3] = CredentialsKeys::DEFAULTS;
 const SCRIPT: &str = include_str!("key_reload.sh");
 
 /// The volume with the keys and its mount, if the instances of a shard reload them.
 pub fn volume(shard: &MultiShardSpec) -> Option<(Volume, VolumeMount)> {
     let s3 = shard.backup.s3.as_ref().filter(|_| shard.pods.has(Feature::BucketKeyReload))?;
     let secret = s3.credentials_secret_ref.as_ref()?;
+    let files = s3.key_names().into_iter().zip(FILES);
     // Most Secrets have no token.
-    let keys = volume::optional(volume::secret_keys(KEYS, secret.name.clone(), &FILES.map(str::to_owned)));
+    let keys = volume::optional(volume::secret_files(KEYS, secret.name.clone(), files));
     Some((keys, volume::mount_read_only(KEYS, KEYS_PATH)))
 }
 

@@ -4,7 +4,7 @@
 
 use k8s_openapi::api::core::v1::{EnvVar, Probe, Volume, VolumeMount};
 use multigres_certs::Peers;
-use multigres_crds::v1alpha1::MultiShardSpec;
+use multigres_crds::v1alpha1::{BackupCompression, MultiShardSpec};
 
 use super::container::{env, with_script_before};
 use super::pooler::PGDATA;
@@ -64,6 +64,18 @@ pub fn standby_options(primary: &str) -> [String; 8] {
 /// retention of the database. Multigres v0.1.0 would keep fixed numbers.
 pub fn no_expiry() -> EnvVar {
     env("PGBACKREST_EXPIRE_AUTO", "n")
+}
+
+/// The compression of what a container writes, unless it is that of the pooler's settings. Readers need no setting.
+pub fn compression(shard: &MultiShardSpec) -> Option<EnvVar> {
+    let name = match shard.backup.compression? {
+        BackupCompression::Zstd => return None,
+        BackupCompression::Lz4 => "lz4",
+        BackupCompression::Gzip => "gz",
+        BackupCompression::Bzip2 => "bz2",
+        BackupCompression::None => "none",
+    };
+    Some(env("PGBACKREST_COMPRESS_TYPE", name))
 }
 
 /// Mounts the certificate for server and client.

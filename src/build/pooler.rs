@@ -6,7 +6,7 @@ use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{MAX_CONNECTIONS, pooled_connections};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
-    MultiShardSpec, ResolvedContainer, S3Backup, SecretKeyReference, ShardPool, StringMap,
+    CredentialsKeys, MultiShardSpec, ResolvedContainer, S3Backup, SecretKeyReference, ShardPool, StringMap,
 };
 use multigres_crds::{defaults, names};
 use multigres_planner::logins::MONITOR;
@@ -320,6 +320,7 @@ impl<'a> Pooler<'a> {
         let mut shared = vec![env("PGDATA", PGDATA), env("POSTGRES_PASSWORD_FILE", PASSWORD_FILE)];
         shared.extend(self.shard.backup.s3.iter().flat_map(s3_credentials));
         shared.extend(repository::verification(self.shard));
+        shared.extend(pgbackrest::compression(self.shard));
         shared
     }
 
@@ -378,12 +379,8 @@ pub fn pooler_host(pod: &str, namespace: &str, env: &Environment) -> String {
 /// The credentials of a bucket, if they come from a Secret.
 pub fn s3_credentials(s3: &S3Backup) -> Vec<EnvVar> {
     let Some(secret) = &s3.credentials_secret_ref else { return Vec::new() };
-    let key = |name, optional| secret_env(name, &secret.name, optional);
-    vec![
-        key("AWS_ACCESS_KEY_ID", None),
-        key("AWS_SECRET_ACCESS_KEY", None),
-        key("AWS_SESSION_TOKEN", Some(true)),
-    ]
+    let keys = CredentialsKeys::DEFAULTS.into_iter().zip(s3.key_names()).zip([None, None, Some(true)]);
+    keys.map(|((name, key), optional)| secret_env(name, &secret.name, key, optional)).collect()
 }
 
 /// A short digest that is the same in every version of the operator.

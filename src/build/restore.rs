@@ -17,7 +17,7 @@ use super::job::{REQUEST, RETRIES, Work};
 use super::parameters::CONFIGURATION_PATH;
 use super::pooler::{CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, digest};
 use super::repository::{Repository, SOURCE};
-use super::{Manifest, pooler_role, recovery, volume};
+use super::{Manifest, pgbackrest, pooler_role, recovery, volume};
 
 /// The script with all parts of a restore and of a drill.
 const SCRIPT: &str = concat!(
@@ -70,6 +70,7 @@ pub fn restore(shard: &MultiShard, from: &RestoreFrom, source: &Repository) -> V
         // A changed request results in another backup.
         env("JOB_ID", &format!("restore-{}-{}", shard.uid().unwrap_or_default(), request(from))),
     ]);
+    backup.env.get_or_insert_default().extend(pgbackrest::compression(spec));
     let password = volume::secret_key(PASSWORD, &spec.password.secret_key_ref, "password");
     let volumes = [source.volume(SOURCE), own.volume(OWN)].into_iter().flatten();
     let volumes = volumes.map(|(volume, _)| volume).chain([password]).collect();

@@ -43,8 +43,13 @@ pub fn optional(volume: Volume) -> Volume {
 
 /// Some keys of a Secret, as files with the same names.
 pub fn secret_keys(name: &str, secret: String, keys: &[String]) -> Volume {
-    let item = |key: &String| KeyToPath { key: key.clone(), path: key.clone(), mode: None };
-    secret_items(name, secret, keys.iter().map(item).collect())
+    secret_files(name, secret, keys.iter().map(|key| (key.as_str(), key.as_str())))
+}
+
+/// Some keys of a Secret, each with the path of its file.
+pub fn secret_files<'a>(name: &str, secret: String, files: impl Iterator<Item = (&'a str, &'a str)>) -> Volume {
+    let items = files.map(|(key, path)| KeyToPath { key: key.to_owned(), path: path.to_owned(), mode: None });
+    secret_items(name, secret, items.collect())
 }
 
 fn secret_items(name: &str, secret: String, items: Vec<KeyToPath>) -> Volume {

@@ -7,8 +7,7 @@ use crate::v1alpha1::{
     AccessMode, Backup, DatabaseTemplateSpec, FilesystemBackup, MultigresClusterSpec, VolumeClaimTemplate,
 };
 
-/// The backup settings of a database. The location is inherited as a whole, and schedules, retention and drill
-/// separately.
+/// The backup settings of a database. The location is inherited as a whole, and the others separately.
 pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Backup {
     let (filesystem, s3) = match configured_backup_location(spec, database) {
         Some(location) => (location.filesystem.clone(), location.s3.clone()),
@@ -23,6 +22,7 @@ pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> B
         schedules: backup_setting(spec, database, |backup| backup.schedules.as_ref()).cloned(),
         retention: backup_setting(spec, database, |backup| backup.retention.as_ref()).copied(),
         drill: backup_setting(spec, database, |backup| backup.drill.as_ref()).cloned(),
+        compression: backup_setting(spec, database, |backup| backup.compression.as_ref()).copied(),
     }
 }
 
@@ -131,6 +131,7 @@ mod tests {
                 json!({"s3": bucket("b"), "schedules": [], "drill": drill}),
             ),
             (json!({"schedules": daily}), json!(null), json!({"filesystem": default, "schedules": daily})),
+            (json!({"compression": "lz4"}), json!({"s3": bucket("b")}), json!({"s3": bucket("b"), "compression": "lz4"})),
         ] {
             assert_eq!(resolved(&shared, &own), expected, "{shared} {own}");
         }

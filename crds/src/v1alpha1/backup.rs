@@ -9,8 +9,8 @@ use super::volumes::VolumeClaimTemplate;
 use crate::address::{self, Endpoint};
 use crate::{defaults, names};
 
-/// Backups of a database. A database inherits absent settings from the cluster: the location as a whole, `schedules`,
-/// `retention` and `drill` one by one.
+/// Backups of a database. A database inherits absent settings from the cluster: the location as a whole, the others
+/// one by one.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Backup {
     /// A volume that all poolers of a shard share. Cannot be combined with `s3`.
@@ -32,6 +32,21 @@ pub struct Backup {
     /// affected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drill: Option<BackupDrill>,
+    /// Compression of new backups and WAL. A change restarts the instances. Default: `zstd`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compression: Option<BackupCompression>,
+}
+
+/// Compression of backups and of archived WAL.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
+pub enum BackupCompression {
+    Zstd,
+    Lz4,
+    Gzip,
+    Bzip2,
+    None,
 }
 
 impl Backup {
@@ -82,6 +97,9 @@ pub struct S3Backup {
     /// Secret with keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. Default: the identity of the pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credentials_secret_ref: Option<LocalObjectReference>,
+    /// Other names for the keys of `credentialsSecretRef`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub credentials_keys: Option<Box<CredentialsKeys>>,
     /// Secret with key `ca.crt`: the authority of the certificate of `endpoint`. Default: those of the image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_secret_ref: Option<LocalObjectReference>,
@@ -90,7 +108,45 @@ pub struct S3Backup {
     pub insecure_skip_verify: Option<bool>,
 }
 
+/// Names of the keys in the Secret with the credentials of a bucket.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CredentialsKeys {
+    /// Default: `AWS_ACCESS_KEY_ID`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253))]
+    pub access_key_id: Option<String>,
+    /// Default: `AWS_SECRET_ACCESS_KEY`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253))]
+    pub secret_access_key: Option<String>,
+    /// Default: `AWS_SESSION_TOKEN`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253))]
+    pub session_token: Option<String>,
+}
+
+impl CredentialsKeys {
+    /// The default names, which are also those of the variables that programs read. A Secret may lack the last key.
+    pub const DEFAULTS: [&'static str; 3] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
+
+    /// The fields with their values, in the order of [`Self::DEFAULTS`].
+    pub fn fields(&self) -> [(&'static str, Option<&str>); 3] {
+        [
+            ("accessKeyId", self.access_key_id.as_deref()),
+            ("secretAccessKey", self.secret_access_key.as_deref()),
+            ("sessionToken", self.session_token.as_deref()),
+        ]
+    }
+}
+
 impl S3Backup {
+    /// The keys of the Secret with the credentials, in the order of [`CredentialsKeys::DEFAULTS`].
+    pub fn key_names(&self) -> [&str; 3] {
+        let own = self.credentials_keys.as_deref().map(CredentialsKeys::fields).unwrap_or_default();
+        std::array::from_fn(|index| own[index].1.unwrap_or(CredentialsKeys::DEFAULTS[index]))
+    }
+
     /// True if both name the same place, whatever their credentials are, and however they spell the endpoint.
     pub fn is_same_place(&self, other: &Self) -> bool {
         (&self.bucket, &self.region, &self.key_prefix) == (&other.bucket, &other.region, &other.key_prefix)

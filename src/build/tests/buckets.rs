@@ -1,10 +1,12 @@
 //! How pods reach a bucket.
 
 use multigres_crds::resolve::shards;
+use multigres_crds::v1alpha1::RestoreFrom;
 use serde_json::{from_value, json};
 
 use super::*;
 use crate::build::repository::Repository;
+use crate::build::restore::restore;
 
 fn shard(revision: i32, is_insecure: bool) -> MultiShard {
     let mut shard = shards(&sample()).next().unwrap();
@@ -58,4 +60,36 @@ fn a_moving_shard_checks_the_new_bucket_and_has_its_backups_in_the_former_place(
     let path = env(container(&pod, "check-bucket"), "PGBACKREST_REPO1_PATH").unwrap();
     let (_, script) = crate::build::bucket_check::file(&shard.spec, shard.status.as_ref()).unwrap();
     assert!(script.starts_with(&format!("IS_NEW= MOVES_TO='https://s3 r b{path}'\n")), "{script}");
+}
+
+/// The pods of an instance, and of a restore from the same bucket.
+fn instance_and_restore(shard: &MultiShard) -> [PodSpec; 2] {
+    let objects = restore(shard, &RestoreFrom::default(), &Repository::of(&shard.spec));
+    let job: k8s_openapi::api::batch::v1::Job = all("Job", &objects).remove(0);
+    [pods(&shard.build(&Environment::default())).remove(0), job.spec.unwrap().template.spec.unwrap()]
+}
+
+#[test]
+fn own_key_names_replace_each_reference_to_a_key_and_nothing_else() {
+    let mut shard = shard(7, false);
+    let before = json!(instance_and_restore(&shard)).to_string();
+    shard.spec.backup.s3.as_mut().unwrap().credentials_keys =
+        from_value(json!({"accessKeyId": "id", "sessionToken": "token"})).unwrap();
+    let expected = before
+        .replace(r#""key":"AWS_ACCESS_KEY_ID""#, r#""key":"id""#)
+        .replace(r#""key":"AWS_SESSION_TOKEN""#, r#""key":"token""#);
+    assert_ne!(expected, before);
+    assert_eq!(json!(instance_and_restore(&shard)).to_string(), expected);
+}
+
+#[test]
+fn each_writer_of_backups_gets_a_compression_that_is_not_the_default() {
+    for (compression, expected) in [("zstd", None), ("gzip", Some("gz")), ("none", Some("none"))] {
+        let mut shard = shard(1, false);
+        shard.spec.backup.compression = from_value(json!(compression)).unwrap();
+        let [instance, job] = instance_and_restore(&shard);
+        for (pod, name) in [(&instance, "pgctld"), (&instance, "multipooler"), (&job, "backup")] {
+            assert_eq!(env(container(pod, name), "PGBACKREST_COMPRESS_TYPE"), expected, "{name}");
+        }
+    }
 }

@@ -1,12 +1,15 @@
-//! The manifest of the proposal with its own images, and official images of PostgreSQL.
+//! The manifest of the proposal with its own images, and common images of PostgreSQL.
 
 use anyhow::{Context, ensure};
 use testbed::Image;
 
 use super::external::{self, run_etcd};
+use super::failover::primary;
 use super::parameters::knows_what_is_committed;
+use super::restore;
 use super::rollout::rolled_out;
 use crate::bench::{Bench, delete_namespace, two_cells};
+use crate::buckets::{SECRET_KEY, end_buckets, files, serve_buckets};
 use crate::cluster::{Cluster, Manifest, Seen};
 use crate::episode::Episode;
 
@@ -76,11 +79,7 @@ async fn an_official_image_runs(
 ) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
     bench.node.load(vec![image(&format!("{major}.5"))]).await?;
-    let sample = two_cells();
-    let combined = "postgres: \"localhost/multigres/pgctld:v0.1.0\"";
-    ensure!(sample.text.contains(combined));
-    let own = format!("postgres: \"postgres:{major}.5\", pgctld: \"localhost/multigres/pgctld:v0.1.0\"");
-    let manifest = Manifest { text: sample.text.replace(combined, &own), ..sample };
+    let manifest = with_image(two_cells(), &format!("postgres:{major}.5"))?;
     let cluster = Cluster::online(&bench.node, &bench.report, manifest).await?;
     let version = version(&cluster).await?;
     ensure!(version.contains(&format!(" {major}.")), "{version}");
@@ -93,6 +92,48 @@ async fn an_official_image_runs(
     let namespace = cluster.manifest.namespace;
     drop(cluster);
     delete_namespace(&bench.node, namespace).await
+}
+
+fn with_image(sample: Manifest, image: &str) -> anyhow::Result<Manifest> {
+    let combined = "postgres: \"localhost/multigres/pgctld:v0.1.0\"";
+    ensure!(sample.text.contains(combined));
+    let own = format!("postgres: \"{image}\", pgctld: \"localhost/multigres/pgctld:v0.1.0\"");
+    Ok(Manifest { text: sample.text.replace(combined, &own), ..sample })
+}
+
+/// A database with such an image changes its compression. It is then restored from its older backup and both kinds of WAL,
+/// into a bucket whose Secret has its own key names.
+pub async fn an_image_of_cloudnativepg_runs(bench: &mut Bench) -> anyhow::Result<()> {
+    const IMAGE: &str = "ghcr.io/cloudnative-pg/postgresql:17.5";
+    bench.discard_cluster().await?;
+    let (node, report, kubectl) = (&bench.node, &bench.report, bench.node.kubectl());
+    node.load(vec![Image::cloudnative_17("17.5")]).await?;
+    let mut source = Cluster::online(node, report, with_image(two_cells(), IMAGE)?).await?;
+    let change = [("\nspec:\n", "\nspec:\n  backup: {compression: lz4}\n")];
+    Box::pin(rolled_out(&mut source, "another compression", &change)).await?;
+    let pod = primary(&source).await?;
+    source.local_sql(&pod, "create table facts as select current_setting('server_encoding')").await?;
+    restore::archive(&source, &pod).await?;
+    let wal = source.shell_beside_postgres(&pod, "ls -R /backups/archive").await?;
+    ensure!(wal.contains(".zst") && wal.contains(".lz4"), "{wal}");
+
+    serve_buckets(&kubectl, report).await?;
+    let key = format!("--from-literal=key={SECRET_KEY}");
+    source.kubectl(&["create", "secret", "generic", "own", "--from-literal=id=multigres", &key]).await?;
+    let mut copy = with_image(restore::without_drills(restore::manifest("copy", "")), IMAGE)?;
+    let keys = "{name: own}\n            credentialsKeys: {accessKeyId: id, secretAccessKey: key}";
+    copy.text = copy.text.replace("{name: s3-keys}", keys).replace("\nspec:\n", "\nspec:\n  backup: {compression: gzip}\n");
+    let copy = Cluster::serving(node, report, copy).await?;
+    let facts = restore::read(&copy, "table facts").await?;
+    ensure!(facts.contains("UTF8"), "{facts}");
+    let segment = restore::archive(&copy, &primary(&copy).await?).await?;
+    let stored = files(&kubectl, "copy").await?;
+    ensure!(stored.contains(&segment) && stored.contains(".gz") && !stored.contains(".zst"), "{stored}");
+    restore::delete(copy).await?;
+    end_buckets(&kubectl).await?;
+    let namespace = source.manifest.namespace;
+    drop(source);
+    delete_namespace(node, namespace).await
 }
 
 fn manifest() -> Manifest {

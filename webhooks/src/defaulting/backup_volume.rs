@@ -36,6 +36,7 @@ fn size_for<'a>(spec: Json<'a>, database: Json<'a>) -> Option<Nanos> {
     Some(suitable_size(
         largest_volume(database)?,
         kept_full_backups(&schedules.unwrap_or_default(), retention),
+        setting("compression").and_then(|value| value.read().ok()),
     ))
 }
 

@@ -4,7 +4,7 @@ use k8s_openapi::jiff::Timestamp;
 use multigres_crds::quantity::{Nanos, Quantity};
 use multigres_crds::resolve::{backup_setting, configured_backup_location, is_single};
 use multigres_crds::schedule::{self, Schedule};
-use multigres_crds::v1alpha1::{BackupRetention, BackupSchedule, BackupType, VolumeClaimTemplate};
+use multigres_crds::v1alpha1::{BackupCompression, BackupRetention, BackupSchedule, BackupType, VolumeClaimTemplate};
 
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
@@ -51,8 +51,9 @@ fn full_backups_in(schedules: &[BackupSchedule], days: i32) -> Option<i64> {
 }
 
 /// Size of a volume for so many full backups of a data volume, and for the one that is taken before the oldest expires.
-pub fn suitable_size(data: Nanos, kept: i64) -> Nanos {
-    Nanos(data.0.saturating_mul(i128::from(kept) + 1) / COMPRESSION)
+pub fn suitable_size(data: Nanos, kept: i64, compression: Option<BackupCompression>) -> Nanos {
+    let ratio = if compression == Some(BackupCompression::None) { 1 } else { COMPRESSION };
+    Nanos(data.0.saturating_mul(i128::from(kept) + 1) / ratio)
 }
 
 /// A size as a quantity, rounded up to gibibytes.
@@ -106,7 +107,8 @@ fn shortage(view: &View<'_>, database: &Database<'_>) -> Option<(Nanos, String)>
     let pools = database.groups.iter().flat_map(|group| &group.pools);
     let data = pools.filter_map(|pool| storage(pool.fields.data_volume_claim_template?)?.value()).max()?;
     let kept = kept_full_backups(schedules(view, database), retention(view, database));
-    let suitable = suitable_size(data, kept);
+    let compression = backup_setting(view.spec(), &database.template.spec, |backup| backup.compression.as_ref());
+    let suitable = suitable_size(data, kept, compression.copied());
     (1..suitable.0 / TOLERANCE).contains(&size.value()?.0).then(|| {
         let field =
             if has_default(view, database) { "databases.backupVolumeSize" } else { "the backup volume" };
@@ -148,6 +150,8 @@ mod tests {
             "\"short\": 10Gi is too small for 7 full backups; set databases.backupVolumeSize to 800Gi";
         let for_retention =
             "\"short\" and 1 more: 9Gi is too small for 14 full backups; set the backup volume to 50Gi";
+        let plain = vec![edit("/spec/backup", "/compression", json!("none"))];
+        let for_plain = "\"short\" and 1 more: 9Gi is too small for 7 full backups; set the backup volume to 80Gi";
         create(
             "W11",
             &[
@@ -156,6 +160,7 @@ mod tests {
                 (vec![large], &[&needs("10Gi"), for_data]),
                 (explicit("9Gi", 7), &[]),
                 (explicit("9Gi", 14), &[for_retention]),
+([explicit("9Gi", 7), plain].concat(), &[for_plain]),
                 (vec![edit(SHORT, "/spec/backup", s3())], &[&needs("10Gi")]),
                 (vec![edit("/spec", "/backup", s3())], &[]),
                 (vec![edit("/spec", "/databases", json!(null))], &[]),

@@ -32,6 +32,9 @@ pub(super) fn check_bucket(path: &Path<'_>, s3: &S3Backup, report: &mut Reporter
         let message = "accepts any certificate, so caSecretRef would have no effect; keep one of the two";
         report.error(&path.field("insecureSkipVerify"), Reason::Forbidden, true, message);
     }
+    if let Some(problem) = s3.credentials_keys.as_ref().and_then(|_| keys_problem(s3)) {
+        report.error(&path.field("credentialsKeys"), Reason::Forbidden, "", problem);
+    }
     if !s3.region.is_empty() && !is_region(&s3.region, is_of_aws) {
         let letters = if is_of_aws { "lowercase letters" } else { "letters" };
         let message = format!(
@@ -58,6 +61,18 @@ pub(super) fn check_bucket(path: &Path<'_>, s3: &S3Backup, report: &mut Reporter
     {
         let message = format!("{} {problem}", quote(prefix));
         report.error(&path.field("keyPrefix"), Reason::Invalid, prefix, message);
+    }
+}
+
+/// Explains why own names of keys cannot open a bucket. None if they can.
+fn keys_problem(s3: &S3Backup) -> Option<&'static str> {
+    let [id, secret, token] = s3.key_names();
+    if s3.credentials_secret_ref.is_none() {
+        Some("names keys, but no Secret; set credentialsSecretRef")
+    } else if id == secret || [id, secret].contains(&token) {
+        Some("names one key twice; give each value its own key")
+    } else {
+        None
     }
 }
 
@@ -196,6 +211,29 @@ mod tests {
 
     use crate::engine::testing::create;
     use crate::testing::edit;
+
+    #[test]
+    fn own_key_names_are_valid_and_distinct_and_have_a_secret() {
+        let with = |field: &str, keys: Value| {
+            let mut s3 = json!({"bucket": "backups", "region": "us-east-1"});
+            s3[field] = json!({"name": "s"});
+            s3["credentialsKeys"] = keys;
+            vec![edit("/spec", "/backup", json!({"s3": s3}))]
+        };
+        let secret = "credentialsSecretRef";
+        let forbidden: &[&str] = &["Forbidden spec.backup.s3.credentialsKeys"];
+        create(
+            "C21",
+            &[
+                (with(secret, json!({"accessKeyId": "id"})), &[]),
+                (with("caSecretRef", json!({"accessKeyId": "id"})), forbidden),
+                (with(secret, json!({"accessKeyId": "a", "secretAccessKey": "a"})), forbidden),
+                (with(secret, json!({"sessionToken": "AWS_ACCESS_KEY_ID"})), forbidden),
+            ],
+        );
+        let invalid = "Invalid spec.backup.s3.credentialsKeys.secretAccessKey";
+        create("C23", &[(with(secret, json!({"secretAccessKey": "a/b"})), &[invalid])]);
+    }
 
     #[test]
     fn a_bucket_has_a_reachable_endpoint() {
