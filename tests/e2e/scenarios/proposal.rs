@@ -104,10 +104,10 @@ fn with_image(sample: Manifest, image: &str) -> anyhow::Result<Manifest> {
 /// A database with such an image changes its compression. It is then restored from its older backup and both kinds of WAL,
 /// into a bucket whose Secret has its own key names.
 pub async fn an_image_of_cloudnativepg_runs(bench: &mut Bench) -> anyhow::Result<()> {
-    const IMAGE: &str = "ghcr.io/cloudnative-pg/postgresql:17.5";
+    const IMAGE: &str = "ghcr.io/cloudnative-pg/postgresql:15.5";
     bench.discard_cluster().await?;
     let (node, report, kubectl) = (&bench.node, &bench.report, bench.node.kubectl());
-    node.load(vec![Image::cloudnative_17("17.5")]).await?;
+    node.load(vec![Image::cloudnative_15("15.5")]).await?;
     let mut source = Cluster::online(node, report, with_image(two_cells(), IMAGE)?).await?;
     let change = [("\nspec:\n", "\nspec:\n  backup: {compression: lz4}\n")];
     Box::pin(rolled_out(&mut source, "another compression", &change)).await?;

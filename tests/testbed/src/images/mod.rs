@@ -131,11 +131,11 @@ impl Image {
         Self::postgres(&layer::POSTGRES_18, "18", tag)
     }
 
-    /// PostgreSQL 17, laid out like the images of CloudNativePG: with user 26, only `PATH`, and no stop signal. The id 999
+    /// PostgreSQL 15, laid out like the images of CloudNativePG: with user 26, only `PATH`, and no stop signal. The id 999
     /// has neither a name nor the directories of `postgres`.
-    pub fn cloudnative_17(tag: &str) -> Self {
+    pub fn cloudnative_15(tag: &str) -> Self {
         let file = |name: &str| Source::Binary([env!("CARGO_MANIFEST_DIR"), "src/images", name].iter().collect());
-        let mut image = Self::postgres_17(tag)
+        let mut image = Self::postgres_15(tag)
             .named(&format!("ghcr.io/cloudnative-pg/postgresql:{tag}"))
             .with(file("passwd"), "etc/passwd")
             .with(file("group"), "etc/group")
