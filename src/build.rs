@@ -15,6 +15,7 @@ pub mod routes;
 pub mod secrets;
 
 mod bucket_check;
+mod checks;
 mod container;
 mod first_backup;
 pub mod first_copy;

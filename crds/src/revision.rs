@@ -104,6 +104,8 @@ pub enum Feature {
     QuickKeepalives,
     /// An image of PostgreSQL needs neither a user with the id of the pods nor the variable `LANG`.
     AnyUser,
+    /// The checks of an idle PostgreSQL start fewer and smaller programs.
+    CheapChecks,
 }
 
 impl Feature {
@@ -144,7 +146,8 @@ impl Feature {
             | Self::PoolerRole
             | Self::FallbackElections
             | Self::QuickKeepalives
-            | Self::AnyUser => REVISION_7,
+            | Self::AnyUser
+            | Self::CheapChecks => REVISION_7,
         }
     }
 

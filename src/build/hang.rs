@@ -14,10 +14,18 @@ const HANG: &str = include_str!("hang.sh");
 const WATCHDOG: &str = include_str!("watchdog.sh");
 
 /// Replaces the exec probes of pgctld's container by a loop in it, which runs the command of the liveness probe.
-pub fn with_watchdog(container: Container, socket: &str, sockets: &str, port: &str) -> Container {
+/// Its shell first runs `prelude`.
+pub fn with_watchdog(
+    container: Container,
+    prelude: &str,
+    socket: &str,
+    sockets: &str,
+    port: &str,
+) -> Container {
     let check = container.liveness_probe.and_then(|probe| probe.exec?.command).unwrap_or_default();
-    let watchdog = ["sh", "-c", WATCHDOG, "watchdog", socket, sockets, port, &check.len().to_string()]
-        .map(str::to_owned);
+    let script = [prelude, WATCHDOG].concat();
+    let watchdog =
+        ["sh", "-c", &script, "watchdog", socket, sockets, port, &check.len().to_string()].map(str::to_owned);
     let command = watchdog.into_iter().chain(check).chain(container.command.into_iter().flatten());
     // The loop notices a change after up to two seconds, so one failure less finds it as early as an exec probe.
     let ready =
@@ -168,7 +176,7 @@ mod tests {
             liveness_probe: Some(exec(&["sh", "-c", check])),
             ..Container::default()
         };
-        let mut command = with_watchdog(container, "socket", "/s", "5432").command.unwrap();
+        let mut command = with_watchdog(container, "", "socket", "/s", "5432").command.unwrap();
         command[2].insert_str(0, "pg_isready() { [ -e accepts ]; }; sleep() { command sleep \"0.0$1\"; }\n");
         // It would race with the trap.
         command[2] = command[2].replace("-KILL", "-0");

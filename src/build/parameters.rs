@@ -11,7 +11,7 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 
 use super::container::with_path;
-use super::direct;
+use super::{checks, direct};
 
 /// Mount path of a shard's ConfigMap.
 pub const CONFIGURATION_PATH: &str = "/etc/pgctld";
@@ -46,6 +46,9 @@ pub fn files(shard: &MultiShardSpec) -> Vec<(&'static str, String)> {
     files.push((PG_REWIND.0, PG_REWIND.1.to_owned()));
     if shard.pods.has(Feature::Watchdog) {
         files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
+    }
+    if shard.pods.has(Feature::CheapChecks) {
+        files.push((checks::FILE.0, checks::FILE.1.to_owned()));
     }
     files
 }

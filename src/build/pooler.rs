@@ -23,9 +23,9 @@ use super::ports::{
     EXPORTER_METRICS, PGBACKREST, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP, POSTGRES,
 };
 use super::{
-    Environment, bucket_check, direct, first_backup, first_copy, hang, initdb, internal_tls, key_reload,
-    own_image, pgbackrest, pgpass, pooler_role, pre_stop, recovery, repository, server_log, topology,
-    user_name, volume,
+    Environment, bucket_check, checks, direct, first_backup, first_copy, hang, initdb, internal_tls,
+    key_reload, own_image, pgbackrest, pgpass, pooler_role, pre_stop, recovery, repository, server_log,
+    topology, user_name, volume,
 };
 
 /// Mount path of a shard's backup volume, which is also the `path` in the topology's Database record.
@@ -191,7 +191,9 @@ impl<'a> Pooler<'a> {
             container = pooler_role::in_pgctld(container, CONFIGURATION_PATH);
         }
         if self.shard.pods.has(Feature::Watchdog) {
-            container = hang::with_watchdog(container, PGCTLD_SOCKET, SOCKET_DIR, &port_text);
+            let cheap = if self.shard.pods.has(Feature::CheapChecks) { checks::PRELUDE } else { "" };
+            let prelude = [initdb::default_locale(&self.shard.pods), cheap].concat();
+            container = hang::with_watchdog(container, &prelude, PGCTLD_SOCKET, SOCKET_DIR, &port_text);
         }
         if self.shard.pods.has(Feature::ContainerLog) {
             container = server_log::with_copy(container);
@@ -222,6 +224,9 @@ impl<'a> Pooler<'a> {
         }
         if key_reload::volume(self.shard).is_some() {
             probe = key_reload::updating(probe);
+        }
+        if self.shard.pods.has(Feature::CheapChecks) {
+            probe = checks::resting(probe, PGCTLD_SOCKET);
         }
         probe
     }

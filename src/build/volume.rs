@@ -47,7 +47,11 @@ pub fn secret_keys(name: &str, secret: String, keys: &[String]) -> Volume {
 }
 
 /// Some keys of a Secret, each with the path of its file.
-pub fn secret_files<'a>(name: &str, secret: String, files: impl Iterator<Item = (&'a str, &'a str)>) -> Volume {
+pub fn secret_files<'a>(
+    name: &str,
+    secret: String,
+    files: impl Iterator<Item = (&'a str, &'a str)>,
+) -> Volume {
     let items = files.map(|(key, path)| KeyToPath { key: key.to_owned(), path: path.to_owned(), mode: None });
     secret_items(name, secret, items.collect())
 }

@@ -131,7 +131,11 @@ mod tests {
                 json!({"s3": bucket("b"), "schedules": [], "drill": drill}),
             ),
             (json!({"schedules": daily}), json!(null), json!({"filesystem": default, "schedules": daily})),
-            (json!({"compression": "lz4"}), json!({"s3": bucket("b")}), json!({"s3": bucket("b"), "compression": "lz4"})),
+            (
+                json!({"compression": "lz4"}),
+                json!({"s3": bucket("b")}),
+                json!({"s3": bucket("b"), "compression": "lz4"}),
+            ),
         ] {
             assert_eq!(resolved(&shared, &own), expected, "{shared} {own}");
         }

@@ -128,7 +128,8 @@ pub struct CredentialsKeys {
 
 impl CredentialsKeys {
     /// The default names, which are also those of the variables that programs read. A Secret may lack the last key.
-    pub const DEFAULTS: [&'static str; 3] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
+    pub const DEFAULTS: [&'static str; 3] =
+        ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
 
     /// The fields with their values, in the order of [`Self::DEFAULTS`].
     pub fn fields(&self) -> [(&'static str, Option<&str>); 3] {

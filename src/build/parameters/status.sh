@@ -5,6 +5,9 @@ PATH=${PATH#*"${0%/*}:"}
 
 case "${0##*/} $*" in
 pg_isready*)
+    if [ "$# $1 $3 $9" = '10 -h -p -t' ] && [ -e "${0%/*}/checks.pl" ] && [ -x /usr/bin/perl ]; then
+        LC_ALL=C exec /usr/bin/perl "${0%/*}/checks.pl" ask "$2" "$4" "${10}"
+    fi
     # The server's question for a password is the answer.
     unset PGPASSWORD
     export PGPASSFILE=/nonexistent

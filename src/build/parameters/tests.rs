@@ -53,9 +53,11 @@ fn only_the_checks_of_pgctld_go_without_a_login_and_no_wrapper_runs() {
     }
     program(&at("bin/postgres"), real);
     fs::write(at("PG_VERSION"), "17\n").unwrap();
+    fs::write(at("etc").join(checks::FILE.0), r#"print "@ARGV""#).unwrap();
     let path = folders.map(|(folder, _)| at(folder).display().to_string()).join(":");
     for (command, expected) in [
         ("pg_isready -h /s -t 3", " /nonexistent -h /s -t 3\n"),
+        ("pg_isready -h /s -p 5432 -U postgres -d app -t 3", "ask /s 5432 3"),
         ("psql -h /s -d app -t -c 'SELECT version()'", "PostgreSQL 17\n"),
         ("psql -h /s -c 'CHECKPOINT;'", "word file -h /s -c CHECKPOINT;\n"),
     ] {

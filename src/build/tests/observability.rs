@@ -25,7 +25,9 @@ fn each_component_of_a_pod_serves_metrics_on_its_own_port() {
         let mut ports = BTreeSet::new();
         for container in containers(&pod) {
             let expected = match container.name.as_str() {
-                "etcd" | "postgres-exporter" | "check-bucket" | "check-image" | "copy-data" | "name-user" => None,
+                "etcd" | "postgres-exporter" | "check-bucket" | "check-image" | "copy-data" | "name-user" => {
+                    None
+                }
                 "pgctld" => Some("9465"),
                 _ => Some("9464"),
             };
@@ -105,7 +107,8 @@ fn probes_do_not_run_pgctld() {
         // The watchdog's check follows its own arguments, and the last word starts pgctld.
         let start = pgctld.command.as_deref().unwrap();
         let check = start[..start.len() - 1].iter().skip_while(|word| *word != "watchdog").skip(2);
-        let words: Vec<&String> = commands.flatten().chain(check).collect();
+        let without_paths = |word: &String| word.replace("/etc/pgctld/", "").replace("/data/pgctld.sock", "");
+        let words: Vec<String> = commands.flatten().chain(check).map(without_paths).collect();
         assert!(!words.is_empty() && !words.iter().any(|word| word.contains("pgctld")), "{words:#?}");
     }
 }

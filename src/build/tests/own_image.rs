@@ -33,7 +33,7 @@ fn pgctld_is_installed_into_images_without_it() {
     for set in pools {
         let pod = set.spec.unwrap().template.spec.unwrap();
         let expected = [
-("name-user", "postgres:15.3"),
+            ("name-user", "postgres:15.3"),
             ("install-pgctld", defaults::POSTGRES_IMAGE),
             ("check-image", "postgres:15.3"),
             ("copy-data", "postgres:15.3"),
@@ -61,7 +61,11 @@ fn pgctld_is_installed_for_restores_and_drills() {
     let shard = shards(&stock()).next().unwrap();
     let job: Job = all("Job", &crate::build::restore::drill(&shard)).remove(0);
     let pod = job.spec.unwrap().template.spec.unwrap();
-    let expected = [("name-user", "postgres:15.3"), ("install-pgctld", defaults::POSTGRES_IMAGE), ("check-image", "postgres:15.3")];
+    let expected = [
+        ("name-user", "postgres:15.3"),
+        ("install-pgctld", defaults::POSTGRES_IMAGE),
+        ("check-image", "postgres:15.3"),
+    ];
     assert_eq!(init_containers(&pod), expected);
     assert_eq!(container(&pod, "drill").command.as_ref().unwrap()[..2], RUN);
     assert!(pod.volumes.iter().flatten().any(|volume| volume.name == "multigres"));

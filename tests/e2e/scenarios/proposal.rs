@@ -122,7 +122,10 @@ pub async fn an_image_of_cloudnativepg_runs(bench: &mut Bench) -> anyhow::Result
     source.kubectl(&["create", "secret", "generic", "own", "--from-literal=id=multigres", &key]).await?;
     let mut copy = with_image(restore::without_drills(restore::manifest("copy", "")), IMAGE)?;
     let keys = "{name: own}\n            credentialsKeys: {accessKeyId: id, secretAccessKey: key}";
-    copy.text = copy.text.replace("{name: s3-keys}", keys).replace("\nspec:\n", "\nspec:\n  backup: {compression: gzip}\n");
+    copy.text = copy
+        .text
+        .replace("{name: s3-keys}", keys)
+        .replace("\nspec:\n", "\nspec:\n  backup: {compression: gzip}\n");
     let copy = Cluster::serving(node, report, copy).await?;
     let facts = restore::read(&copy, "table facts").await?;
     ensure!(facts.contains("UTF8"), "{facts}");

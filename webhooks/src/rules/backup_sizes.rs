@@ -4,7 +4,9 @@ use k8s_openapi::jiff::Timestamp;
 use multigres_crds::quantity::{Nanos, Quantity};
 use multigres_crds::resolve::{backup_setting, configured_backup_location, is_single};
 use multigres_crds::schedule::{self, Schedule};
-use multigres_crds::v1alpha1::{BackupCompression, BackupRetention, BackupSchedule, BackupType, VolumeClaimTemplate};
+use multigres_crds::v1alpha1::{
+    BackupCompression, BackupRetention, BackupSchedule, BackupType, VolumeClaimTemplate,
+};
 
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
@@ -107,7 +109,8 @@ fn shortage(view: &View<'_>, database: &Database<'_>) -> Option<(Nanos, String)>
     let pools = database.groups.iter().flat_map(|group| &group.pools);
     let data = pools.filter_map(|pool| storage(pool.fields.data_volume_claim_template?)?.value()).max()?;
     let kept = kept_full_backups(schedules(view, database), retention(view, database));
-    let compression = backup_setting(view.spec(), &database.template.spec, |backup| backup.compression.as_ref());
+    let compression =
+        backup_setting(view.spec(), &database.template.spec, |backup| backup.compression.as_ref());
     let suitable = suitable_size(data, kept, compression.copied());
     (1..suitable.0 / TOLERANCE).contains(&size.value()?.0).then(|| {
         let field =
@@ -151,7 +154,8 @@ mod tests {
         let for_retention =
             "\"short\" and 1 more: 9Gi is too small for 14 full backups; set the backup volume to 50Gi";
         let plain = vec![edit("/spec/backup", "/compression", json!("none"))];
-        let for_plain = "\"short\" and 1 more: 9Gi is too small for 7 full backups; set the backup volume to 80Gi";
+        let for_plain =
+            "\"short\" and 1 more: 9Gi is too small for 7 full backups; set the backup volume to 80Gi";
         create(
             "W11",
             &[
@@ -160,7 +164,7 @@ mod tests {
                 (vec![large], &[&needs("10Gi"), for_data]),
                 (explicit("9Gi", 7), &[]),
                 (explicit("9Gi", 14), &[for_retention]),
-([explicit("9Gi", 7), plain].concat(), &[for_plain]),
+                ([explicit("9Gi", 7), plain].concat(), &[for_plain]),
                 (vec![edit(SHORT, "/spec/backup", s3())], &[&needs("10Gi")]),
                 (vec![edit("/spec", "/backup", s3())], &[]),
                 (vec![edit("/spec", "/databases", json!(null))], &[]),

@@ -59,7 +59,10 @@ impl Images<'_> {
         } else if postgres.is_cloudnative() && postgres.tag().is_some_and(|tag| tag.contains("-minimal")) {
             Some("type minimal of CloudNativePG lacks locale en_US.UTF-8: use type standard".to_owned())
         } else if postgres.is_cloudnative() && !adds_user {
-            Some(format!("of CloudNativePG lacks user 999: set workloadRevision to {}", Feature::AnyUser.since()))
+            Some(format!(
+                "of CloudNativePG lacks user 999: set workloadRevision to {}",
+                Feature::AnyUser.since()
+            ))
         } else {
             None
         };
@@ -119,10 +122,15 @@ mod tests {
             edits
         };
         let user = "image of CloudNativePG lacks user 999: set workloadRevision to 7 (\"short\")";
-        let locale = "image type minimal of CloudNativePG lacks locale en_US.UTF-8: use type standard (\"short\")";
+        let locale =
+            "image type minimal of CloudNativePG lacks locale en_US.UTF-8: use type standard (\"short\")";
         create(
             "W26",
-            &[(with("17-standard-trixie", 7), &[]), (with("17.5", 6), &[user]), (with("17-minimal-trixie", 7), &[locale])],
+            &[
+                (with("17-standard-trixie", 7), &[]),
+                (with("17.5", 6), &[user]),
+                (with("17-minimal-trixie", 7), &[locale]),
+            ],
         );
     }
 

@@ -134,7 +134,8 @@ impl Image {
     /// PostgreSQL 15, laid out like the images of CloudNativePG: with user 26, only `PATH`, and no stop signal. The id 999
     /// has neither a name nor the directories of `postgres`.
     pub fn cloudnative_15(tag: &str) -> Self {
-        let file = |name: &str| Source::Binary([env!("CARGO_MANIFEST_DIR"), "src/images", name].iter().collect());
+        let file =
+            |name: &str| Source::Binary([env!("CARGO_MANIFEST_DIR"), "src/images", name].iter().collect());
         let mut image = Self::postgres_15(tag)
             .named(&format!("ghcr.io/cloudnative-pg/postgresql:{tag}"))
             .with(file("passwd"), "etc/passwd")

@@ -89,8 +89,9 @@ impl<'a> PostgresImage<'a> {
         let marked =
             parts.find_map(|part| numbers(part.strip_prefix("pg").or_else(|| part.strip_prefix("PG"))?));
         let leading = || {
-            let tag =
-                ["postgres", "postgis", "pgrouting", "cloudnative-"].into_iter().find_map(|name| reference.tag_of(name))?;
+            let tag = ["postgres", "postgis", "pgrouting", "cloudnative-"]
+                .into_iter()
+                .find_map(|name| reference.tag_of(name))?;
             numbers(tag.split('-').next()?)
         };
         marked

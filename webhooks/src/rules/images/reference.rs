@@ -103,7 +103,9 @@ impl<'a> Reference<'a> {
 
     /// True for PostgreSQL's official image, a copy of it in a mirror of Docker Hub, and other common images.
     pub fn is_stock_postgres(&self) -> bool {
-        self.is_official_postgres() || self.is_cloudnative() || STOCK_POSTGRES.iter().any(|name| self.is_copy_of(name))
+        self.is_official_postgres()
+            || self.is_cloudnative()
+            || STOCK_POSTGRES.iter().any(|name| self.is_copy_of(name))
     }
 
     /// True for the common images of CloudNativePG's family, whose user is 26.

@@ -1,0 +1,12 @@
+# shellcheck shell=sh disable=SC2154 # The watchdog follows, and sets the variables.
+# pgctld only waits for programs. Further threads would spin each time it wakes.
+export GOMAXPROCS=1
+
+# While the instance is ready, one process asks again and again.
+pg_isready() {
+  if [ -e "$socket" ] && [ -e /etc/pgctld/checks.pl ] && [ -x /usr/bin/perl ]; then
+    LC_ALL=C /usr/bin/perl /etc/pgctld/checks.pl watch "$directory" "$port" 2
+  else
+    command pg_isready "$@"
+  fi
+}
