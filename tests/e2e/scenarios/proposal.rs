@@ -131,7 +131,8 @@ pub async fn an_image_of_cloudnativepg_runs(bench: &mut Bench) -> anyhow::Result
     ensure!(facts.contains("UTF8"), "{facts}");
     let segment = restore::archive(&copy, &primary(&copy).await?).await?;
     let stored = files(&kubectl, "copy").await?;
-    ensure!(stored.contains(&segment) && stored.contains(".gz") && !stored.contains(".zst"), "{stored}");
+    let is_gzip = stored.lines().any(|file| file.contains(&segment) && file.contains(".gz"));
+    ensure!(is_gzip && !stored.contains(".zst"), "{stored}");
     restore::delete(copy).await?;
     end_buckets(&kubectl).await?;
     let namespace = source.manifest.namespace;
