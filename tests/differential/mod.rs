@@ -3,6 +3,7 @@
 mod cron;
 mod initdb;
 mod parameters;
+mod readiness;
 mod values;
 
 use std::collections::BTreeMap;

@@ -59,12 +59,14 @@ spec:
       endpoint: https://s3.example.com
       keyPrefix: multigres
       credentialsSecretRef: {name: s3-credentials}
+      credentialsKeys: &keys {accessKeyId: id, secretAccessKey: key, sessionToken: token}
       caSecretRef: {name: s3-ca}
       insecureSkipVerify: false
     schedules: &schedules
       - {name: nightly, type: full, cron: "0 2 * * *", timeZone: Europe/Berlin}
       - {name: hourly, type: incremental, cron: "15 * * * *"}
     retention: &retention {full: 14, differential: 7, days: 30}
+    compression: lz4
     drill: &drill {cron: "0 5 * * 0", timeZone: UTC}
   observability:
     metrics: true
@@ -140,6 +142,7 @@ spec:
                 endpoint: https://former.example.com
                 keyPrefix: multigres
                 credentialsSecretRef: {name: former-credentials}
+                credentialsKeys: *keys
                 caSecretRef: {name: former-ca}
                 insecureSkipVerify: false
             target: {time: "2026-11-30T14:03:00Z"}
@@ -199,11 +202,14 @@ spec:
               region: eu-central-1
               endpoint: https://own.example.com
               keyPrefix: full
+              credentialsSecretRef: {name: own-credentials}
+              credentialsKeys: *keys
               caSecretRef: {name: own-ca}
               insecureSkipVerify: false
             schedules: *schedules
             retention: *retention
             drill: *drill
+            compression: gzip
           restoreFrom:
             repository: {claim: {name: former-backup, path: multigres}}
             target: {lsn: 0/3000000}

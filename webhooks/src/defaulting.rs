@@ -21,6 +21,7 @@ use serde_json::Value;
 use self::additions::Additions;
 use crate::document::object::Object;
 use crate::fast::json::Json;
+use crate::rules::images::Reference;
 use crate::syntax::is_label_value;
 
 const REVISION: &str = "workloadRevision";
@@ -165,10 +166,12 @@ fn image<'a>(old: Json<'a>, path: &[&str], default: &'a str) -> &'a str {
 }
 
 /// The image from which the PostgreSQL images of a new cluster get pgctld: the shared PostgreSQL image, unless its
-/// name is that of the official images, which lack pgctld. An existing cluster gets none, because its pods would
+/// name is that of an image that is known to lack pgctld. An existing cluster gets none, because its pods would
 /// restart.
 fn pgctld_image(postgres: Option<&str>) -> &str {
-    let has_pgctld = |image: &&str| !image.is_empty() && image_name(image) != "postgres";
+    let has_pgctld = |image: &&str| {
+        !image.is_empty() && image_name(image) != "postgres" && !Reference::split(image).is_stock_postgres()
+    };
     postgres.filter(has_pgctld).unwrap_or(defaults::POSTGRES_IMAGE)
 }
 

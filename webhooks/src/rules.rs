@@ -25,7 +25,7 @@ mod extensions;
 mod forced_rollouts;
 mod further_databases;
 mod ignored_settings;
-mod images;
+pub(crate) mod images;
 mod immutable;
 mod imports;
 mod initdb;

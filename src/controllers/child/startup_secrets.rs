@@ -35,9 +35,6 @@ const WARNING: Duration = Duration::from_hours(14 * 24);
 /// too.
 const INTERNAL: &str = "internal";
 
-/// Keys of the credentials of a bucket. The last one is optional.
-const BUCKET: [&str; 3] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
-
 /// The Secret with the certificate of a cell's gateway. Reports if it expires soon, or if its renewal waits.
 pub async fn certificate(cell: &MultiCell, cx: &Context, report: &mut Report) -> Option<ReadSecret> {
     let before = cell.status.as_ref().and_then(|status| status.certificate.as_ref());
@@ -86,7 +83,9 @@ pub async fn bucket_credentials(shard: &MultiShard, cx: &Context) -> Option<Read
         "instances are replaced one at a time, so that backups use the new credentials"
     };
     let event = Some((EventReason::CredentialsChanged, effect));
-    let reading = check(shard, cx, &cx.memory.read_secrets, &secret.name, before, event, of_bucket).await;
+    let keys = s3?.key_names();
+    let read = |uid: &str, secret: &Secret| of_bucket(keys, uid, secret);
+    let reading = check(shard, cx, &cx.memory.read_secrets, &secret.name, before, event, read).await;
     reading.map(|reading| reading.secret).or_else(|| before.cloned())
 }
 
@@ -190,8 +189,8 @@ fn expiry(credentials: &Credentials) -> Option<Time> {
     Timestamp::try_from(credentials.not_after()).ok().map(Time)
 }
 
-fn of_bucket(uid: &str, secret: &Secret) -> Option<Reading> {
-    let [id, key, token] = BUCKET.map(|key| value(secret, key));
+fn of_bucket(keys: [&str; 3], uid: &str, secret: &Secret) -> Option<Reading> {
+    let [id, key, token] = keys.map(|key| value(secret, key));
     Some(Reading::new(uid, secret, &[id?, key?, token.unwrap_or_default()]))
 }
 
@@ -216,6 +215,8 @@ mod tests {
 
     use super::*;
 
+    const BUCKET: [&str; 3] = ["id", "key", "token"];
+
     fn secret(name: &str, values: &[(&str, &str)]) -> Secret {
         let data =
             values.iter().map(|(key, value)| ((*key).to_owned(), ByteString(value.as_bytes().to_vec())));
@@ -225,7 +226,7 @@ mod tests {
     }
 
     fn bucket(name: &str, key: &str) -> Reading {
-        of_bucket("uid", &secret(name, &[(BUCKET[0], "id"), (BUCKET[1], key)])).unwrap()
+        of_bucket(BUCKET, "uid", &secret(name, &[(BUCKET[0], "id"), (BUCKET[1], key)])).unwrap()
     }
 
     #[test]
@@ -278,7 +279,7 @@ mod tests {
 
     #[test]
     fn invalid_secrets_do_not_replace_pods() {
-        assert_eq!(of_bucket("uid", &secret("a", &[(BUCKET[0], "id")])), None);
+        assert_eq!(of_bucket(BUCKET, "uid", &secret("a", &[(BUCKET[0], "id")])), None);
         assert_eq!(of_certificate("uid", &secret("a", &[("tls.crt", "x"), ("tls.key", "x")])), None);
         assert_eq!(of_certificate("uid", &secret("a", &[])), None);
     }

@@ -35,7 +35,10 @@ pub async fn idle_clusters_are_compared(bench: &mut Bench) -> anyhow::Result<()>
     }
     for (name, runs) in figures {
         let [old, new] = runs.map(median);
-        bench.report.note(&format!("{name}: {old:.1} millicores with revision 6, {new:.1} with {NEWEST}: {:.2}", new / old));
+        bench.report.note(&format!(
+            "{name}: {old:.1} millicores with revision 6, {new:.1} with {NEWEST}: {:.2}",
+            new / old
+        ));
     }
     Ok(())
 }
@@ -43,7 +46,8 @@ pub async fn idle_clusters_are_compared(bench: &mut Bench) -> anyhow::Result<()>
 /// The millicores of the containers of each name, and of all.
 async fn measure(bench: &Bench, revision: i32) -> anyhow::Result<BTreeMap<String, f64>> {
     let mut manifest = two_cells().within(NAMESPACE);
-    manifest.text = manifest.text.replacen("\nspec:\n", &format!("\nspec:\n  workloadRevision: {revision}\n"), 1);
+    manifest.text =
+        manifest.text.replacen("\nspec:\n", &format!("\nspec:\n  workloadRevision: {revision}\n"), 1);
     let cluster = Cluster::online(&bench.node, &bench.report, manifest).await?;
     cluster.journal.retire();
     sleep(IDLE).await;

@@ -19,6 +19,7 @@ mod forced;
 mod further_databases;
 mod handover;
 mod hang;
+mod idle_cost;
 mod imports;
 mod internal_tls;
 mod interruptions;
@@ -272,6 +273,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(proposal::postgresql_15_of_an_official_image_runs, "The official image of PostgreSQL 15"),
     scenario!(proposal::postgresql_17_of_an_official_image_runs, "The official image of PostgreSQL 17"),
     scenario!(proposal::postgresql_18_of_an_official_image_runs, "The official image of PostgreSQL 18"),
+    scenario!(proposal::an_image_of_cloudnativepg_runs, "An image with user 26, compression and key names"),
     scenario!(imports::a_dump_is_imported, "A dump of a plain PostgreSQL is imported"),
     scenario!(
         imports::a_plain_postgresql_moves_under_pgbench,
@@ -313,6 +315,7 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(handover::two_voters_are_rolled_out, "A shard has two voters"),
     soak!(readers::a_reader_follows_each_primary, "A shard with a reader fails over"),
     soak!(speed::revisions_are_compared, "The speed of two revisions"),
+    soak!(idle_cost::idle_clusters_are_compared, "The CPU time of idle clusters"),
     scenario!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
     scenario!(internal_tls::a_cluster_works_with_internal_tls, "TLS between the components"),
     scenario!(network_policies::other_namespaces_reach_only_gateways, "Pods of other namespaces connect"),

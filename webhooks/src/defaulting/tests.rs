@@ -220,6 +220,7 @@ fn an_update_does_not_add_an_image_with_pgctld() {
     for (new, old, added) in [
         (&none, None, Some(defaults::POSTGRES_IMAGE)),
         (&postgres(stock), None, Some(defaults::POSTGRES_IMAGE)),
+        (&postgres("ghcr.io/cloudnative-pg/postgis:17-3.5"), None, Some(defaults::POSTGRES_IMAGE)),
         (&postgres(mirrored), None, Some(mirrored)),
         (&pgctld("a:1"), None, None),
         (&postgres(stock), Some(&postgres(stock)), None),

@@ -348,6 +348,12 @@ fn bucket<'a>(path: &Path<'_>, s3: Option<&'a S3Backup>, visit: Visit<'_, 'a>) {
     let Some(s3) = s3 else { return };
     let path = path.field("s3");
     visit(&path, Field::Bucket(s3));
+    if let Some(keys) = &s3.credentials_keys {
+        let path = path.field("credentialsKeys");
+        for (field, key) in keys.fields().into_iter().filter_map(|(field, key)| Some((field, key?))) {
+            visit(&path.field(field), Field::SecretKey(key));
+        }
+    }
     for (field, secret) in
         [("credentialsSecretRef.name", &s3.credentials_secret_ref), ("caSecretRef.name", &s3.ca_secret_ref)]
     {

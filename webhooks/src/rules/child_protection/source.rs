@@ -217,6 +217,7 @@ impl FieldSource<'_> {
                 [Field("schedules"), ..] => backup.schedules.is_some(),
                 [Field("retention"), ..] => backup.retention.is_some(),
                 [Field("drill"), ..] => backup.drill.is_some(),
+                [Field("compression"), ..] => backup.compression.is_some(),
                 _ => backup.has_location(),
             })
         };
