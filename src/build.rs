@@ -34,6 +34,7 @@ mod object;
 mod observability;
 mod own_image;
 mod parameters;
+mod pg_hba;
 pub mod pgbackrest;
 mod pgpass;
 mod pod;

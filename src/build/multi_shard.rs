@@ -19,7 +19,7 @@ use super::pooler::{self, Pooler};
 use super::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
 use super::{
     Build, Environment, Manifest, Ownership, bucket_check, first_backup, first_copy, internal_tls,
-    network_policy, parameters, pooler_role, recovery, routes, shard_map, volume,
+    network_policy, parameters, pg_hba, pooler_role, recovery, routes, shard_map, volume,
 };
 
 /// Sets a script in the ConfigMap among the manifests of a shard.
@@ -131,6 +131,7 @@ impl<'a> ShardBuilder<'a> {
         let files = files.map(|(name, text)| (name, text.to_owned())).into_iter();
         let files = files
             .chain(parameters::files(self.spec))
+            .chain(pg_hba::file(self.spec))
             .chain(bucket_check::file(self.spec, self.status))
             .chain(pooler_role::file(self.spec))
             .chain(first_backup::file(self.spec))

@@ -24,8 +24,8 @@ use super::ports::{
 };
 use super::{
     Environment, bucket_check, checks, direct, first_backup, first_copy, hang, initdb, internal_tls,
-    key_reload, own_image, pgbackrest, pgpass, pooler_role, pre_stop, recovery, repository, server_log,
-    topology, user_name, volume,
+    key_reload, own_image, pg_hba, pgbackrest, pgpass, pooler_role, pre_stop, recovery, repository,
+    server_log, topology, user_name, volume,
 };
 
 /// Mount path of a shard's backup volume, which is also the `path` in the topology's Database record.
@@ -98,7 +98,8 @@ impl<'a> Pooler<'a> {
     /// them. Scripts that are read each time are not part of the digest.
     pub fn template(self) -> PodTemplateSpec {
         let is_configured = parameters::are_included(self.shard);
-        let configuration = [PG_HBA, &parameters::read_at_start(self.shard)].concat();
+        let (_, rules) = pg_hba::file(self.shard).unwrap_or_default();
+        let configuration = [PG_HBA, &rules, &parameters::read_at_start(self.shard)].concat();
         let (pool, settings) = (self.pool, &self.shard.pods);
         let mut template = self.pod().template();
         user_name::add(&mut template, pool, settings);

@@ -174,10 +174,15 @@ SELECT 'ALTER DATABASE postgres RENAME TO postgres_of_source'
 FROM pg_catalog.pg_database WHERE datname = :'from' AND datname <> :'to' AND :'to' = 'postgres' \gexec
 SELECT pg_catalog.format('ALTER DATABASE %I RENAME TO %I', :'from', :'to') FROM pg_catalog.pg_database
 WHERE datname = :'from' AND NOT EXISTS (SELECT FROM pg_catalog.pg_database WHERE datname = :'to') \gexec
-SELECT 'CREATE DATABASE postgres' WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_database WHERE datname = 'postgres') \gexec
+SELECT 'CREATE DATABASE postgres', CASE WHEN NOT pg_catalog.has_database_privilege('public', 'template1', 'connect')
+    THEN 'REVOKE CONNECT ON DATABASE postgres FROM PUBLIC' END
+WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_database WHERE datname = 'postgres') \gexec
 SQL
     sql template1 --command='SELECT datname FROM pg_catalog.pg_database' | grep -qxF "$DATABASE" ||
         refuse "the backup has no database \"$SOURCE_DATABASE\""
+    case $SOURCE_DATABASE in "$DATABASE" | postgres) return ;; esac
+    ! sql template1 --command='SELECT datname FROM pg_catalog.pg_database' | grep -qxF "$SOURCE_DATABASE" ||
+        refuse "the backup has a further database \"$DATABASE\"; give the new database another name"
 }
 
 # The tables of Multigres v0.1.0.
@@ -223,11 +228,8 @@ WHERE name LIKE 'recovery_target%' OR name IN (
     'archive_command', 'archive_mode', 'primary_conninfo', 'primary_slot_name', 'restore_command',
     'synchronous_commit', 'synchronous_standby_names') \gexec
 SQL
-    sql "$DATABASE" <<'SQL'
-SELECT pg_catalog.format('ALTER SUBSCRIPTION %I DISABLE', subname)
-FROM pg_catalog.pg_subscription JOIN pg_catalog.pg_database ON subdbid = pg_database.oid
-WHERE subenabled AND datname = pg_catalog.current_database() \gexec
-SQL
+    # This catalog has those of all databases, also of closed ones, and no worker runs now.
+    sql template1 --command='UPDATE pg_catalog.pg_subscription SET subenabled = false'
     cp "$PG_HBA" "$PGDATA/pg_hba.conf"
     rm -rf "$PGDATA/multigres"
 }

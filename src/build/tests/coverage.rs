@@ -50,7 +50,9 @@ fn has(value: &Value, path: &[String]) -> bool {
 
 #[test]
 fn the_samples_cover_every_field_of_the_schema() {
-    let samples = [sample(), every_option(), every_field(), other_spellings()];
+    let further =
+        serde_saphyr::from_str(include_str!("../../../tests/samples/further-databases.yaml")).unwrap();
+    let samples = [sample(), further, every_option(), every_field(), other_spellings()];
     let specs: Vec<Value> = samples.iter().map(|cluster| to_value(&cluster.spec).unwrap()).collect();
     let crd = crds().into_iter().find(|crd| crd.spec.names.kind == "MultigresCluster").unwrap();
     let version = to_value(&crd.spec.versions[0]).unwrap();
