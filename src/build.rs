@@ -47,6 +47,7 @@ pub mod repository;
 pub mod restore;
 mod server_log;
 mod shard_map;
+mod single;
 mod topo_server;
 mod topology;
 mod user_name;

@@ -68,6 +68,15 @@ copy() {
     }
 }
 
+# Fails if the data does not fit the durability policy. See `single.sh`.
+check_policy() {
+    if [ -f "${0%/*}/single.sh" ]; then
+        why=$(sh "${0%/*}/single.sh" check) || fail "$why"
+    elif [ -e "$PGDATA/multigres/single" ]; then
+        fail "the data is that of a single instance. Create the database with AT_LEAST_1 again, and restore it to a new one"
+    fi
+}
+
 finish() {
     mkdir -p "$STATE" "$PGDATA/multigres"
     heading='# Archive mode for pgbackrest backups'
@@ -92,7 +101,7 @@ if [ -e "$PGDATA.rewind" ]; then
 fi
 if [ -e "$PGDATA" ] && ! is_unfinished; then
     files=$(ls -A "$PGDATA")
-    [ -z "$files" ] || exec rm -f "$NEW"
+    [ -z "$files" ] || { check_policy; exec rm -f "$NEW"; }
 fi
 
 # A shell handles signals at once only in `wait`. The other processes end with the container.
@@ -100,6 +109,7 @@ trap 'exit 143' TERM INT
 {
     # pgBackRest writes this file last, so data that has it is never replaced.
     [ -e "$PGDATA/global/pg_control" ] || copy
+    check_policy
     finish
 } &
 wait "$!"

@@ -19,7 +19,7 @@ use super::pooler::{self, Pooler};
 use super::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
 use super::{
     Build, Environment, Manifest, Ownership, bucket_check, first_backup, first_copy, internal_tls,
-    network_policy, parameters, pg_hba, pooler_role, recovery, routes, shard_map, volume,
+    network_policy, parameters, pg_hba, pooler_role, recovery, routes, shard_map, single, volume,
 };
 
 /// Sets a script in the ConfigMap among the manifests of a shard.
@@ -135,6 +135,7 @@ impl<'a> ShardBuilder<'a> {
             .chain(bucket_check::file(self.spec, self.status))
             .chain(pooler_role::file(self.spec))
             .chain(first_backup::file(self.spec))
+            .chain(single::file(self.spec, self.status))
             .chain(first_copy::file(self.spec, self.status));
         ConfigMap {
             metadata: self.metadata(self.names().pg_hba()),

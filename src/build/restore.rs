@@ -9,7 +9,7 @@ mod tests;
 
 use k8s_openapi::api::core::v1::{Container, Volume};
 use kube::ResourceExt;
-use multigres_crds::v1alpha1::{DurabilityPolicy, MultiShard, RestoreFrom, RestoreTarget, StringMap};
+use multigres_crds::v1alpha1::{MultiShard, RestoreFrom, RestoreTarget, StringMap};
 use multigres_planner::logins::settings_of_superuser;
 
 use super::container::{env, literal};
@@ -57,7 +57,7 @@ pub fn restore(shard: &MultiShard, from: &RestoreFrom, source: &Repository) -> V
         env("COORDINATOR", &format!("{}_restore", work.pool.cell)),
         env("DURABILITY_POLICY", spec.durability_policy.as_str()),
         env("QUORUM_TYPE", spec.durability_policy.quorum_type()),
-        env("COPIES", &DurabilityPolicy::COPIES.to_string()),
+        env("COPIES", &spec.durability_policy.copies().to_string()),
         env("POSTGRES_PASSWORD_FILE", PASSWORD_FILE),
         env("SETTINGS_OF_SUPERUSER", &literal(&settings.join(";\n"))),
         env("PG_HBA", &format!("{CONFIGURATION_PATH}/{PG_HBA_FILE}")),
