@@ -67,11 +67,12 @@ pub use multi_cell::READS;
 pub use multi_shard::disruption_budget;
 pub use observability::{METRICS_PORT, POD_MONITOR, SCRAPED_PORTS, TARGET_LABELS, pod_monitor, pod_monitors};
 pub use pod::{RESTARTED_AT, renewed};
-pub use pooler::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR, SOCKET_DIR, pooler_host};
+pub use pooler::{SOCKET_DIR, pooler_host};
 pub use render::{manifests, render};
 pub use server_log::LOG_VARIABLE;
 pub use topo_server::{etcd_settings, peers};
 pub use topology::ROOT_FLAG;
+pub use volume::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR};
 
 /// Default DNS domain of a Kubernetes cluster.
 pub const CLUSTER_DOMAIN: &str = "cluster.local";

@@ -10,8 +10,8 @@ use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, S3Backup, Shard
 
 use super::container::container;
 use super::parameters::CONFIGURATION_PATH;
-use super::pooler::{CONFIGURATION, DATA, POOLER_DIR};
 use super::repository::{self, Repository};
+use super::volume::{CONFIGURATION, DATA, POOLER_DIR};
 use super::{own_image, volume};
 
 /// Name of the init container. `observe/instance.rs` reads its message.

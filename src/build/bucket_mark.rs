@@ -5,8 +5,9 @@
 
 use multigres_crds::v1alpha1::MultiShard;
 
+use super::Manifest;
+use super::parameters::set_script;
 use super::pgbackrest::SETTINGS;
-use super::{Manifest, multi_shard};
 use crate::topology::Owner;
 
 /// Exit code of the script if the prefix has the mark of another owner.
@@ -22,7 +23,7 @@ pub fn add_script(shard: &MultiShard, owner: &Owner, manifests: &mut [Manifest])
     if (shard.is_initialized() && !is_moving) || shard.spec.backup.s3.is_none() {
         return;
     }
-    multi_shard::set_script(shard, manifests, FILE, for_new_shard(owner));
+    set_script(shard, manifests, FILE, for_new_shard(owner));
 }
 
 fn for_new_shard(owner: &Owner) -> String {

@@ -8,10 +8,10 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, MultiShardStatus, ShardPool, Truth};
 
 use super::container::container;
-use super::parameters::CONFIGURATION_PATH;
-use super::pooler::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, POOLER_DIR};
+use super::parameters::{CONFIGURATION_PATH, set_script};
 use super::repository::{self, Repository};
-use super::{Manifest, bucket_check, multi_shard, own_image, recovery, volume};
+use super::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, POOLER_DIR};
+use super::{Manifest, bucket_check, own_image, recovery, volume};
 
 /// Name of the init container.
 const NAME: &str = "copy-data";
@@ -50,7 +50,7 @@ pub fn name_retained(shard: &MultiShard, pods: &[String], manifests: &mut [Manif
         && bucket_check::is_new(&shard.spec, status)
         && let Some((name, script)) = file(&shard.spec, status)
     {
-        multi_shard::set_script(shard, manifests, name, format!("RETAINED='{}'\n{script}", pods.join(" ")));
+        set_script(shard, manifests, name, format!("RETAINED='{}'\n{script}", pods.join(" ")));
     }
 }
 

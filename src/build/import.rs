@@ -11,7 +11,8 @@ use multigres_planner::logins::{ACCESS, settings_of_superuser};
 
 use super::container::{env, literal};
 use super::job::{REQUEST, RETRIES, Work};
-use super::pooler::{DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, digest};
+use super::pooler::{PASSWORD, PASSWORD_FILE, PASSWORD_PATH, digest};
+use super::volume::DATA;
 use super::{Environment, Manifest, Ownership, direct, network_policy, volume};
 
 const SCRIPT: &str = concat!(

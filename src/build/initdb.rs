@@ -5,8 +5,8 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{Initdb, MultiShardSpec, PodSettings, ShardPool};
 
 use super::container::{container, literal};
-use super::pooler::{DATA, POOLER_DIR};
 use super::volume;
+use super::volume::{DATA, POOLER_DIR};
 
 /// Name of the init container. `observe/instance.rs` reads its message.
 pub const CHECK_INITDB: &str = "check-initdb";

@@ -13,7 +13,7 @@ use multigres_crds::v1alpha1::{MultiShard, ShardPool, StringMap};
 use super::container::container;
 use super::object::metadata;
 use super::pod::{Pod, beside};
-use super::pooler::{DATA, POOLER_DIR};
+use super::volume::{DATA, POOLER_DIR};
 use super::{Manifest, own_image, user_name, volume};
 
 /// Label with a digest of the request that a restore or an import works on.

@@ -22,16 +22,6 @@ use super::{
     network_policy, parameters, pg_hba, pooler_role, recovery, routes, shard_map, single, volume,
 };
 
-/// Sets a script in the ConfigMap among the manifests of a shard.
-pub fn set_script(shard: &MultiShard, manifests: &mut [Manifest], key: &str, script: String) {
-    let name = shard.spec.names().pg_hba();
-    if let Some(found) =
-        manifests.iter_mut().find(|found| found.resource.kind == "ConfigMap" && found.name == name)
-    {
-        found.set_file(key, script);
-    }
-}
-
 impl Build for MultiShard {
     fn build(&self, env: &Environment) -> Vec<Manifest> {
         let shard = ShardBuilder::of(self);
@@ -204,7 +194,7 @@ impl<'a> PoolBuilder<'a> {
     fn stateful_set(&self, env: &Environment) -> StatefulSet {
         let (shard, names) = (self.shard.spec, self.shard.names());
         let claim = ObjectMeta {
-            name: Some(pooler::DATA.to_owned()),
+            name: Some(volume::DATA.to_owned()),
             labels: Some(self.identity.object()),
             ..ObjectMeta::default()
         };

@@ -8,10 +8,10 @@ use k8s_openapi::api::core::v1::Container;
 use multigres_crds::parameter::find;
 use multigres_crds::resolve::{MAX_CONNECTIONS, log_sizes, reserved_connections};
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
+use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, StringMap};
 
 use super::container::with_path;
-use super::{checks, direct};
+use super::{Manifest, checks, direct};
 
 /// Mount path of a shard's ConfigMap.
 pub const CONFIGURATION_PATH: &str = "/etc/pgctld";
@@ -93,6 +93,16 @@ pub fn read_at_start(shard: &MultiShardSpec) -> String {
 /// Lets the container of pgctld use the script, if its shard does.
 pub fn with_script(shard: &MultiShardSpec, container: Container) -> Container {
     if are_included(shard) { with_path(container, CONFIGURATION_PATH) } else { container }
+}
+
+/// Sets a script in the ConfigMap among the manifests of a shard.
+pub fn set_script(shard: &MultiShard, manifests: &mut [Manifest], key: &str, script: String) {
+    let name = shard.spec.names().pg_hba();
+    if let Some(found) =
+        manifests.iter_mut().find(|found| found.resource.kind == "ConfigMap" && found.name == name)
+    {
+        found.set_file(key, script);
+    }
 }
 
 #[cfg(test)]

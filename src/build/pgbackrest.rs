@@ -7,8 +7,8 @@ use multigres_certs::Peers;
 use multigres_crds::v1alpha1::{BackupCompression, MultiShardSpec};
 
 use super::container::{env, with_script_before};
-use super::pooler::PGDATA;
 use super::ports::PGBACKREST;
+use super::volume::PGDATA;
 use super::{Environment, volume};
 
 /// The settings with which PostgreSQL archives its WAL. The pooler writes them.

@@ -5,16 +5,13 @@ use multigres_crds::labels::Labels;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{MAX_CONNECTIONS, pooled_connections};
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{
-    CredentialsKeys, MultiShardSpec, ResolvedContainer, S3Backup, SecretKeyReference, ShardPool, StringMap,
-};
+use multigres_crds::v1alpha1::{MultiShardSpec, ResolvedContainer, SecretKeyReference, ShardPool, StringMap};
 use multigres_crds::{defaults, names};
 use multigres_planner::logins::MONITOR;
 use sha2::{Digest, Sha256};
 
 use super::container::{
-    ComponentContainer, container, env, exec, http_get, port, secret_env, with_liveness_interval,
-    with_readiness_interval,
+    ComponentContainer, container, env, exec, http_get, port, with_liveness_interval, with_readiness_interval,
 };
 use super::observability::{with_metrics, with_pgctld_metrics};
 use super::parameters::{self, CONFIGURATION_PATH};
@@ -22,17 +19,13 @@ use super::pod::Pod;
 use super::ports::{
     EXPORTER_METRICS, PGBACKREST, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP, POSTGRES,
 };
+use super::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PGDATA, POOLER_DIR};
 use super::{
     Environment, bucket_check, checks, direct, first_backup, first_copy, hang, initdb, internal_tls,
     key_reload, own_image, pg_hba, pgbackrest, pgpass, pooler_role, pre_stop, recovery, repository,
     server_log, topology, user_name, volume,
 };
 
-/// Mount path of a shard's backup volume, which is also the `path` in the topology's Database record.
-pub const BACKUP_PATH: &str = "/backups";
-
-/// Name of the data volume.
-pub const DATA: &str = "data";
 /// Key of the `pg_hba.conf` template in its ConfigMap.
 pub const PG_HBA_FILE: &str = "pg_hba_template.conf";
 /// Permissions to connect to PostgreSQL. Multigres' own template allows replication only from the same host. initdb
@@ -50,19 +43,11 @@ host    all             all             ::0/0           scram-sha-256
 /// Annotation with a digest of the configuration that PostgreSQL reads at startup.
 const CONFIGURATION_DIGEST: &str = "multigres.com/configuration";
 
-/// Mount path of the data volume.
-pub const POOLER_DIR: &str = "/data";
-/// A subdirectory of the volume, because a restore deletes it while the other files of the pooler must be kept.
-pub const PGDATA: &str = "/data/pg_data";
 /// Directory of the socket through which the containers of a pod reach PostgreSQL.
 pub const SOCKET_DIR: &str = "/data/pg_sockets";
 /// Path of pgctld in an image that has it.
 const PGCTLD: &str = "/usr/local/bin/pgctld";
 const PGCTLD_SOCKET: &str = "/data/pgctld.sock";
-/// Name of the backup volume.
-pub const BACKUPS: &str = "backups";
-/// Name of the volume with the shard's ConfigMap, for pgctld and PostgreSQL.
-pub const CONFIGURATION: &str = "pg-hba";
 pub const PASSWORD: &str = "password";
 pub const PASSWORD_PATH: &str = "/var/run/secrets/multigres";
 pub const PASSWORD_FILE: &str = "/var/run/secrets/multigres/password";
@@ -324,7 +309,7 @@ impl<'a> Pooler<'a> {
     /// Environment variables that pgctld and multipooler share.
     fn shared_env(&self) -> Vec<EnvVar> {
         let mut shared = vec![env("PGDATA", PGDATA), env("POSTGRES_PASSWORD_FILE", PASSWORD_FILE)];
-        shared.extend(self.shard.backup.s3.iter().flat_map(s3_credentials));
+        shared.extend(self.shard.backup.s3.iter().flat_map(repository::s3_credentials));
         shared.extend(repository::verification(self.shard));
         shared.extend(pgbackrest::compression(self.shard));
         shared
@@ -380,13 +365,6 @@ impl<'a> Pooler<'a> {
 /// address changes.
 pub fn pooler_host(pod: &str, namespace: &str, env: &Environment) -> String {
     format!("{pod}.{namespace}.svc.{}", env.cluster_domain)
-}
-
-/// The credentials of a bucket, if they come from a Secret.
-pub fn s3_credentials(s3: &S3Backup) -> Vec<EnvVar> {
-    let Some(secret) = &s3.credentials_secret_ref else { return Vec::new() };
-    let keys = CredentialsKeys::DEFAULTS.into_iter().zip(s3.key_names()).zip([None, None, Some(true)]);
-    keys.map(|((name, key), optional)| secret_env(name, &secret.name, key, optional)).collect()
 }
 
 /// A short digest that is the same in every version of the operator.

@@ -4,12 +4,12 @@ use k8s_openapi::api::core::v1::{EnvVar, Volume, VolumeMount};
 use multigres_crds::labels::Labels;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
-    AccessMode, MultiShard, MultiShardSpec, RestoreRepository, S3Backup, StringMap,
+    AccessMode, CredentialsKeys, MultiShard, MultiShardSpec, RestoreRepository, S3Backup, StringMap,
 };
 
-use super::container::{env, literal};
-use super::pooler::{BACKUP_PATH, s3_credentials};
+use super::container::{env, literal, secret_env};
 use super::volume;
+use super::volume::BACKUP_PATH;
 
 /// Name of the volume with the repository from which a backup is restored. It is mounted read-only.
 pub(super) const SOURCE: &str = "source";
@@ -144,4 +144,11 @@ fn tls_settings(s3: &S3Backup, shard: &MultiShardSpec) -> Vec<EnvVar> {
 
 fn option(name: &str, value: &str) -> EnvVar {
     env(&format!("PGBACKREST_REPO1_{name}"), &literal(value))
+}
+
+/// The credentials of a bucket, if they come from a Secret.
+pub fn s3_credentials(s3: &S3Backup) -> Vec<EnvVar> {
+    let Some(secret) = &s3.credentials_secret_ref else { return Vec::new() };
+    let keys = CredentialsKeys::DEFAULTS.into_iter().zip(s3.key_names()).zip([None, None, Some(true)]);
+    keys.map(|((name, key), optional)| secret_env(name, &secret.name, key, optional)).collect()
 }

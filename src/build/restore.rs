@@ -15,8 +15,9 @@ use multigres_planner::logins::settings_of_superuser;
 use super::container::{env, literal};
 use super::job::{REQUEST, RETRIES, Work};
 use super::parameters::CONFIGURATION_PATH;
-use super::pooler::{CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, digest};
+use super::pooler::{PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, digest};
 use super::repository::{Repository, SOURCE};
+use super::volume::{CONFIGURATION, DATA};
 use super::{Manifest, pgbackrest, pooler_role, recovery, volume};
 
 /// The script with all parts of a restore and of a drill.

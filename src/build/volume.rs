@@ -11,6 +11,19 @@ use multigres_crds::v1alpha1::{AccessMode, RetentionPolicy, SecretKeyReference, 
 
 use super::object::unless_empty;
 
+/// Mount path of a shard's backup volume, which is also the `path` in the topology's Database record.
+pub const BACKUP_PATH: &str = "/backups";
+/// Name of the data volume.
+pub const DATA: &str = "data";
+/// Mount path of the data volume.
+pub const POOLER_DIR: &str = "/data";
+/// A subdirectory of the volume, because a restore deletes it while the other files of the pooler must be kept.
+pub const PGDATA: &str = "/data/pg_data";
+/// Name of the backup volume.
+pub const BACKUPS: &str = "backups";
+/// Name of the volume with the shard's ConfigMap, for pgctld and PostgreSQL.
+pub const CONFIGURATION: &str = "pg-hba";
+
 /// Files of Secrets are readable for the user and the group of the pod.
 const SECRET_MODE: i32 = 0o440;
 const EXECUTABLE_MODE: i32 = 0o555;

@@ -2,7 +2,7 @@ use multigres_crds::v1alpha1::MultigresCluster;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::build::pooler::BACKUP_PATH;
+use crate::build::volume::BACKUP_PATH;
 
 /// The first shard of the sample cluster, with these backup settings.
 fn shard(backup: &Value) -> MultiShard {
