@@ -1,5 +1,5 @@
 //! Gives a name to the user id of a pod, because initdb refuses a user without one. An image may not know the id: those of
-//! CloudNativePG have user 26, and a platform may assign any.
+//! CloudNativePG have user 26, and a platform may assign any. Their type `minimal` also gets the locale that pgctld configures.
 
 use k8s_openapi::api::core::v1::{Container, PodTemplateSpec, VolumeMount};
 use multigres_crds::resolve::image_name;
@@ -14,6 +14,8 @@ const VOLUME: &str = "users";
 const SCRIPT: &str = r#"set -eu
 cat /etc/passwd >/users/passwd
 id -un >/dev/null 2>&1 || echo "multigres:x:$(id -u):$(id -g)::/tmp:/bin/sh" >>/users/passwd"#;
+/// Compiles the locale from the image's own sources, so that it sorts as in other images of the same Debian.
+const LOCALE: &str = "\nlocaledef --inputfile=en_US --charmap=UTF-8 /users/locale";
 
 /// Adds an init container that writes `/etc/passwd` for the containers with the pool's PostgreSQL, if it may lack the id.
 pub fn add(template: &mut PodTemplateSpec, pool: &ShardPool, settings: &PodSettings) {
@@ -22,15 +24,22 @@ pub fn add(template: &mut PodTemplateSpec, pool: &ShardPool, settings: &PodSetti
     let Some(pod) = template.spec.as_mut().filter(|_| may_lack_id) else {
         return;
     };
+    let lacks_locale = settings.has(Feature::AnyUser)
+        && ["cloudnative-pg/", "-minimal"].into_iter().all(|part| pool.postgres.image.contains(part));
+    let script = [SCRIPT, if lacks_locale { LOCALE } else { "" }].concat();
+    let mount = |name: &str, path: &str| VolumeMount {
+        sub_path: Some(name.to_owned()),
+        ..volume::mount_read_only(VOLUME, path)
+    };
     let init_containers = pod.init_containers.get_or_insert_default();
     let has_postgresql = |container: &&mut Container| container.image.as_ref() == Some(&pool.postgres.image);
     for container in init_containers.iter_mut().chain(&mut pod.containers).filter(has_postgresql) {
-        let file = volume::mount_read_only(VOLUME, "/etc/passwd");
-        let file = VolumeMount { sub_path: Some("passwd".to_owned()), ..file };
-        container.volume_mounts.get_or_insert_default().push(file);
+        let mounts = container.volume_mounts.get_or_insert_default();
+        mounts.push(mount("passwd", "/etc/passwd"));
+        mounts.extend(lacks_locale.then(|| mount("locale", "/usr/lib/locale/en_US.utf8")));
     }
     let writer = Container {
-        command: Some(vec!["sh".to_owned(), "-c".to_owned(), literal(SCRIPT)]),
+        command: Some(vec!["sh".to_owned(), "-c".to_owned(), literal(&script)]),
         image_pull_policy: settings.image_pull_policy.map(|policy| policy.as_str().to_owned()),
         volume_mounts: Some(vec![volume::mount(VOLUME, "/users")]),
         ..container("name-user", &pool.postgres.image, &pool.postgres.resources)

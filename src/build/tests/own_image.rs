@@ -72,10 +72,15 @@ fn pgctld_is_installed_for_restores_and_drills() {
 }
 
 #[test]
-fn each_container_of_an_own_image_knows_its_user_from_revision_7() {
-    for (revision, image, expected) in
-        [(7, "a/postgis:17", Some("/etc/passwd")), (6, "a/postgis:17", None), (7, "a/pgctld:v1", None)]
-    {
+fn each_container_of_an_own_image_has_its_user_and_locale_from_revision_7() {
+    let (user, minimal) = (Some("/etc/passwd"), "ghcr.io/cloudnative-pg/postgresql:17-minimal-trixie");
+    for (revision, image, expected) in [
+        (7, "a/postgis:17", user),
+        (7, minimal, user),
+        (6, minimal, None),
+        (6, "a/postgis:17", None),
+        (7, "a/pgctld:v1", None),
+    ] {
         let mut shard = shards(&stock()).next().unwrap();
         shard.spec.pods.workload_revision = Some(revision);
         for pool in &mut shard.spec.pools {
@@ -87,6 +92,9 @@ fn each_container_of_an_own_image_knows_its_user_from_revision_7() {
             for found in containers(&pod).into_iter().filter(|found| found.name != "name-user") {
                 let expected = expected.filter(|_| found.image.as_deref() == Some(image));
                 assert_eq!(mount_path(found, "users"), expected, "{revision}: {}", found.name);
+                let has_locale =
+                    found.volume_mounts.iter().flatten().any(|mount| mount.mount_path.contains("en_US"));
+                assert_eq!(has_locale, expected.is_some() && image == minimal, "{image}: {}", found.name);
             }
         }
     }
