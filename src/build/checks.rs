@@ -12,8 +12,8 @@ pub const FILE: (&str, &str) = ("checks.pl", include_str!("checks/checks.pl"));
 pub const PRELUDE: &str = include_str!("checks/prelude.sh");
 
 /// Lets the watchdog's command wait until the instance is not ready, or a file in its arguments changes.
-pub fn resting(probe: Probe, socket: &str) -> Probe {
-    with_script_before(probe, "rest", include_str!("checks/rest.sh"), &[socket])
+pub fn resting(probe: Probe) -> Probe {
+    with_script_before(probe, "rest", include_str!("checks/rest.sh"), &[])
 }
 
 #[cfg(test)]
@@ -23,15 +23,26 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_failed_check_ends_the_rest_even_if_the_socket_cannot_be_hidden() {
+        let directory = tempfile::tempdir().unwrap();
+        let script = r#"print "$ARGV[0]:", -e ($ARGV[1] || 'watched') ? 'rests ' : 'wakes '; exit 2"#;
+        std::fs::write(directory.path().join(FILE.0), script).unwrap();
+        let run = [PRELUDE, "socket=.; pg_isready && exit\n", include_str!("checks/rest.sh")].concat();
+        let run = run.replace("/dev/shm/", "").replace("/etc/pgctld/", "");
+        let output = Command::new("sh").args(["-c", &run]).current_dir(&directory).output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&output.stdout), "watch:rests rest:wakes ");
+    }
+
+    #[test]
     fn the_watchdog_rests_until_it_has_a_reason_or_a_minute_has_passed() {
         // Each pause prints a dot, and the third one causes the event.
         const CLOCK: &str =
             "use subs 'sleep'; sub sleep { print '.'; system $ENV{EVENT} if ++$pauses == 3 }\n";
-        const RUN: &str = r#"mkdir secret own; touch -d 2020-01-01 socket own/file own secret
-            perl -e "$0" rest socket "$PWD/secret" "$PWD/own/file" "$PWD/absent" 5432"#;
+        const RUN: &str = r#"mkdir secret own; touch -d 2020-01-01 watched own/file own secret
+            perl -e "$0" rest watched "$PWD/secret" "$PWD/own/file" "$PWD/absent" 5432"#;
         for (event, pauses) in [
             ("touch other", 60),
-            ("rm socket", 3),
+            ("rm watched", 3),
             ("ln -s new secret/..data", 3),
             ("echo >own/file", 3),
             ("touch own/file.new; rm own/file.new", 3),

@@ -212,7 +212,7 @@ impl<'a> Pooler<'a> {
             probe = key_reload::updating(probe);
         }
         if self.shard.pods.has(Feature::CheapChecks) {
-            probe = checks::resting(probe, PGCTLD_SOCKET);
+            probe = checks::resting(probe);
         }
         probe
     }

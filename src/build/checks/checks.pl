@@ -28,13 +28,13 @@ sub watch {
     return $code;
 }
 
-# Waits for a reason to run the watchdog's command, for at most a minute: pgctld's socket is hidden, or a path among the
+# Waits for a reason to run the watchdog's command, for at most a minute: the file of `watch` is gone, or a path among the
 # words of the command has changed lately. A file counts with its directory, where a pending change leaves its attempts.
 sub rest {
-    my ($socket, @words) = @_;
+    my ($watched, @words) = @_;
     my @paths = map { -f $_ && m{^(/.+/.+)/} ? ($_, $1) : $_ } grep { m{^/} } @words;
     for (1 .. 60) {
-        last if !-e $socket || grep { (stat $_)[9] > time - 20 } @paths;
+        last if !-e $watched || grep { (stat $_)[9] > time - 20 } @paths;
         sleep 1;
     }
     return 0;

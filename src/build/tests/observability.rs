@@ -107,7 +107,7 @@ fn probes_do_not_run_pgctld() {
         // The watchdog's check follows its own arguments, and the last word starts pgctld.
         let start = pgctld.command.as_deref().unwrap();
         let check = start[..start.len() - 1].iter().skip_while(|word| *word != "watchdog").skip(2);
-        let without_paths = |word: &String| word.replace("/etc/pgctld/", "").replace("/data/pgctld.sock", "");
+        let without_paths = |word: &String| word.replace("/etc/pgctld/", "");
         let words: Vec<String> = commands.flatten().chain(check).map(without_paths).collect();
         assert!(!words.is_empty() && !words.iter().any(|word| word.contains("pgctld")), "{words:#?}");
     }
