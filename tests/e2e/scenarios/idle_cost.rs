@@ -16,8 +16,8 @@ use crate::bench::{Bench, delete_namespace, two_cells};
 use crate::cluster::Cluster;
 use crate::soak;
 
-/// Time for which a cluster settles, and then for which it is measured.
-const IDLE: Duration = Duration::from_secs(30);
+/// Time for which a cluster settles, and then for which it is measured. The watchdog and autovacuum run once in it.
+const IDLE: Duration = Duration::from_mins(1);
 /// Prints the milliseconds of CPU time of the processes of container `$0`, with those of their ended children.
 const USED: &str = r#"grep -ls "${0#*://}" /proc/[0-9]*/cgroup | sed 's/cgroup$/stat/' | xargs cat 2>/dev/null |
     awk '{ sub(/.*\) /, ""); ticks += $12 + $13 + $14 + $15 } END { print ticks * 10 }'"#;
