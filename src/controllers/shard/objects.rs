@@ -31,7 +31,8 @@ pub async fn apply(
     troubles.extend(certificates::ensure(shard, cx).await);
     let has_clients = !import::is_unfinished(import.as_ref()) && !certificates::lacks_authority(shard, cx);
     let wait = decision.password_wait.as_ref();
-    let may_start = superuser::ensure(shard, cx, &seen.password, wait, has_clients, troubles).await;
+    let may_start =
+        superuser::ensure(shard, cx, &seen.password, &seen.pods, wait, has_clients, troubles).await;
     troubles.extend(logins::ensure_monitor(shard, cx, &owner).await);
     keep_instances(shard, cx, &seen.state, decision, wanted);
     let restore = restore::plan(shard, cx, wanted).await;

@@ -10,21 +10,20 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, Patch};
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::labels;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::password::StoredPassword;
 use multigres_planner::shard::{Outcome, Wait};
 use serde_json::{Value, json};
 
 use self::change::Change;
-use self::review::{Finding, has_database_labels, key_unreadable, of_database};
+use self::review::{Finding, has_database_labels, key_unreadable};
 use super::Context;
 use crate::api_error;
 use crate::apply::{ApplyError, OwnerReference, patch_params, post_params};
 use crate::build::{Manifest, Ownership, secrets};
 use crate::controllers::child::secrets::{publish, random_password, unreadable};
 use crate::events::EventReason;
-use crate::observe::Observed;
+use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
 
 pub use self::change::revert_manual_change;
@@ -37,6 +36,7 @@ pub async fn ensure(
     shard: &MultiShard,
     cx: &Context,
     review: &Review,
+    pods: &[(ObjectKey, Observed)],
     wait: Option<&Wait>,
     has_clients: bool,
     troubles: &mut Vec<Trouble>,
@@ -77,7 +77,7 @@ pub async fn ensure(
     // lost, even after the volumes of an earlier database are gone.
     match review.finding {
         Finding::Create => !is_in_doubt,
-        Finding::Restore(_) | Finding::Unusable(_) => !is_in_doubt || has_started(shard, cx),
+        Finding::Restore(_) | Finding::Unusable(_) => !is_in_doubt || has_started(shard, cx, pods),
         _ => true,
     }
 }
@@ -108,14 +108,9 @@ pub async fn apply_change(shard: &MultiShard, cx: &Context, review: &mut Review)
 }
 
 /// True if a shard has a StatefulSet, or pods whose StatefulSet is being recreated.
-fn has_started(shard: &MultiShard, cx: &Context) -> bool {
-    let controlled = cx.objects.controlled_by(shard.uid_str());
-    let is_own = |pod: &Observed| {
-        pod.has_label(labels::TABLE_GROUP, &shard.spec.table_group)
-            && pod.has_label(labels::SHARD, &shard.spec.shard)
-    };
-    controlled.iter().any(|(key, _)| key.kind == "StatefulSet")
-        || of_database(shard, cx, "Pod").iter().any(|pod| is_own(pod) && pod.owner.is_none() && !pod.deleting)
+fn has_started(shard: &MultiShard, cx: &Context, pods: &[(ObjectKey, Observed)]) -> bool {
+    cx.objects.controlled_by(shard.uid_str()).iter().any(|(key, _)| key.kind == "StatefulSet")
+        || pods.iter().any(|(_, pod)| pod.owner.is_none() && !pod.deleting)
 }
 
 /// Ensures that the connection Secret exists, if this shard is responsible for it. The password of a user's Secret is

@@ -77,7 +77,8 @@ pub async fn review(
     })
 }
 
-/// True if a pod reads the password only when it starts.
+/// True if a pod reads the password only when it starts. The pass reads its pods only after the review, so that they are
+/// fresh for the planner.
 fn needs_restart(shard: &MultiShard, cx: &Context) -> bool {
     let selector = labels::Labels::of_shard(&shard.spec.names()).selector();
     let pods = cx.objects.labeled(shard.namespace_str(), "Pod", &selector);

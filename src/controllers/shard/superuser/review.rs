@@ -228,13 +228,8 @@ pub(super) fn has_database_labels(secret: &Secret, shard: &MultiShard) -> bool {
 
 /// The volume claims of the database. Those of backups count too, because restored data keeps its password.
 fn claims(shard: &MultiShard, cx: &Context) -> Vec<Observed> {
-    of_database(shard, cx, "PersistentVolumeClaim")
-}
-
-/// The cached objects of a kind that have the labels of a shard's database.
-pub(super) fn of_database(shard: &MultiShard, cx: &Context, kind: &str) -> Vec<Observed> {
     let found = cx.objects.of_cluster(shard.namespace_str(), &shard.spec.cluster, |key, object| {
-        key.kind == kind && object.has_label(labels::DATABASE, &shard.spec.database)
+        key.kind == "PersistentVolumeClaim" && object.has_label(labels::DATABASE, &shard.spec.database)
     });
     found.into_iter().map(|(_, object)| object).collect()
 }
