@@ -43,30 +43,38 @@ pub async fn register_poolers(shard: &MultiShard, cx: &Context, pods: &[String])
     result
 }
 
-/// The last time at which a cell found the topology empty, and true if its status does not have that time yet. `is_lost`
-/// is true if it has just done so.
-pub fn note(cell: &MultiCell, cx: &ContextWith<LostAt>, is_lost: bool) -> (Option<String>, bool) {
-    let stored = cell.status.as_ref().and_then(|status| status.topology_lost_at.clone());
-    let mut noted = cx.memory.lock();
+/// The time at which a cell found the topology empty, unless its status has that time. `is_lost` is true if it has just
+/// done so.
+pub fn unrecorded(cell: &MultiCell, cx: &ContextWith<LostAt>, is_lost: bool) -> Option<String> {
     if is_lost {
-        noted.insert(cell.uid_str().to_owned(), format!("{:.0}", cx.clock.now().0));
+        cx.memory.insert(cell.uid_str(), format!("{:.0}", cx.clock.now().0));
     }
-    match noted.get(cell.uid_str()) {
-        Some(time) if stored.as_ref() != Some(time) => return (Some(time.clone()), true),
-        Some(_) => drop(noted.remove(cell.uid_str())),
-        None => return (stored, false),
+    cx.memory.get(cell.uid_str()).filter(|time| recorded(cell).as_ref() != Some(time))
+}
+
+/// Triggers the orchestrators of a cell once after a loss. Its status must have the time, because they read it there.
+pub fn wake_orchestrators(cell: &MultiCell, cx: &ContextWith<LostAt>) {
+    if cx.memory.remove(cell.uid_str()).is_some() {
+        for orch in cx.stores.orch.state().iter().filter(|orch| share_a_root(orch, cell)) {
+            cx.stores.orch.waker.wake(ObjectRef::from_obj(&**orch));
+        }
     }
-    for orch in cx.stores.orch.state().iter().filter(|orch| share_a_root(orch, cell)) {
-        cx.stores.orch.waker.wake(ObjectRef::from_obj(&**orch));
-    }
-    (stored, false)
+}
+
+/// The time of the last loss in the status of a cell.
+pub fn recorded(cell: &MultiCell) -> Option<String> {
+    cell.status.as_ref()?.topology_lost_at.clone()
 }
 
 /// The last time at which a cell of these orchestrators found the topology empty.
 pub fn lost_at(orch: &MultiOrch, cx: &Context) -> Option<String> {
-    let cells = cx.stores.cells.state();
-    let own = cells.iter().filter(|cell| share_a_root(orch, cell));
-    own.filter_map(|cell| cell.status.as_ref()?.topology_lost_at.clone()).max()
+    cx.stores
+        .cells
+        .state()
+        .iter()
+        .filter(|cell| share_a_root(orch, cell))
+        .filter_map(|cell| recorded(cell))
+        .max()
 }
 
 fn share_a_root(orch: &MultiOrch, cell: &MultiCell) -> bool {

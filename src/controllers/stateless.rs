@@ -110,8 +110,10 @@ impl Child for MultiCell {
     async fn pass(&self, cx: &ContextWith<LostAt>, pass: &mut Pass<'_>) -> (CellFindings, Report) {
         let has_run = !self.awaits_record(cx);
         pass.apply(self, cx).await;
-        let (topology_lost_at, is_pending) =
-            lost_topology::note(self, cx, has_run && pass.record == RecordWrite::Created);
+        let loss = lost_topology::unrecorded(self, cx, has_run && pass.record == RecordWrite::Created);
+        if loss.is_none() {
+            lost_topology::wake_orchestrators(self, cx);
+        }
         let has_own_topology = self.spec.topology.address != self.spec.global_topology.address;
         let (topology, out_of_space) = if has_own_topology {
             let (available, out_of_space) = topology::observe_external(cx, self, &self.spec.topology).await;
@@ -123,7 +125,7 @@ impl Child for MultiCell {
         let certificate = startup_secrets::certificate(self, cx, &mut report).await;
         let before = self.status.as_ref().and_then(|status| status.certificate.as_ref());
         // Writing the status triggers no reconciliation, but the next one replaces gateways according to it.
-        let is_new = is_pending || certificate.as_ref() != before;
+        let is_new = loss.is_some() || certificate.as_ref() != before;
         report.next_poll = if is_new {
             Some(FAST_POLL_INTERVAL)
         } else if has_own_topology {
@@ -131,6 +133,7 @@ impl Child for MultiCell {
         } else {
             self.spec.multi_gateway.tls.as_ref().map(|_| startup_secrets::CHECK_INTERVAL)
         };
+        let topology_lost_at = loss.or_else(|| lost_topology::recorded(self));
         (CellFindings { topology, certificate, topology_lost_at }, report)
     }
 
