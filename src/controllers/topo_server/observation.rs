@@ -4,7 +4,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use multigres_crds::address;
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{TopoServer, TopologyReference, TopologyTls};
+use multigres_crds::v1alpha1::{TopoServer, TopoServerStatus, TopologyReference, TopologyTls};
 use multigres_planner::etcd::{self, EtcdMember, MemberPlan, MemberPod, Peer, PodState};
 
 use crate::build;
@@ -69,19 +69,11 @@ pub async fn observe(server: &TopoServer, cx: &Context) -> EtcdObservation {
     // A member is ready only if it sees a quorum.
     let state = if ready > 0 { etcd_state(cx, server, namespace).await } else { None };
     let possible = build::peers(server, &cx.environment, MOST_MEMBERS);
-    let entries = || possible.iter().map(|peer| peer.entry(&state.as_ref()?.members)).zip(1..);
-    let up_to_last = |is_counted: fn(&EtcdMember) -> bool| {
-        entries().filter(|(entry, _)| entry.is_some_and(is_counted)).map(|(_, pods)| pods).max()
-    };
-    let before = server.status.as_ref();
-    let was_formed = before.is_some_and(|status| status.formed)
-        || entries().all(|(entry, pods)| pods > wanted || entry.is_some_and(|entry| entry.started));
-    // None also if the name of the Service is an alias of another etcd.
-    let listed = up_to_last(|_| true);
-    let members = up_to_last(|entry| !entry.learner).or(before.and_then(|status| status.members));
-    // Without an answer, any existing pod may be a voter.
-    let kept = listed.or(members.max(set.as_ref().map(|set| set.workload.desired)));
-    let size = kept.filter(|_| was_formed).map_or(wanted, |pods| pods.min(MOST_MEMBERS).max(wanted));
+    let entries: Vec<_> = possible.iter().map(|peer| peer.entry(&state.as_ref()?.members)).collect();
+    // False also if the name of the Service is an alias of another etcd.
+    let is_listed = entries.iter().any(Option::is_some);
+    let existing = set.as_ref().map(|set| set.workload.desired);
+    let (was_formed, members, size) = sizes(&entries, server.status.as_ref(), existing, wanted);
 
     let outdated = set.filter(|set| set.workload.current && set.workload.is_outdated());
     let revision = outdated.and_then(|set| set.revision);
@@ -91,11 +83,32 @@ pub async fn observe(server: &TopoServer, cx: &Context) -> EtcdObservation {
     let peers = build::peers(server, &cx.environment, size);
     let pods = if inspects { pods(server, cx, &peers, revision.as_deref()).await } else { Vec::new() };
     let formed = is_formed(was_formed, &pods, peers.len());
-    let manages_members = server.spec.replaces_members() && formed && listed.is_some();
+    let manages_members = server.spec.replaces_members() && formed && is_listed;
     let listed = state.as_ref().filter(|_| manages_members).map(|state| state.members.as_slice());
     let plan = plan(&pods, wanted, listed);
     let (members, size) = if formed { (members, size) } else { (None, wanted) };
     EtcdObservation { ready, state, pods, formed, manages_members, members, size, plan }
+}
+
+/// The fields `formed`, `members` and `size` of an observation, before the pods are inspected. `entries` has etcd's entry
+/// for each ordinal, and `existing` is the size of the StatefulSet.
+fn sizes(
+    entries: &[Option<&EtcdMember>],
+    before: Option<&TopoServerStatus>,
+    existing: Option<i32>,
+    wanted: i32,
+) -> (bool, Option<i32>, i32) {
+    let entries = || entries.iter().copied().zip(1..);
+    let up_to_last = |is_counted: fn(&EtcdMember) -> bool| {
+        entries().filter(|(entry, _)| entry.is_some_and(is_counted)).map(|(_, pods)| pods).max()
+    };
+    let formed = before.is_some_and(|status| status.formed)
+        || entries().all(|(entry, pods)| pods > wanted || entry.is_some_and(|entry| entry.started));
+    let members: Option<i32> =
+        up_to_last(|entry| !entry.learner).or(before.and_then(|status| status.members));
+    // Without an answer, any existing pod may be a voter.
+    let kept = up_to_last(|_| true).or(members.max(existing));
+    (formed, members, kept.filter(|_| formed).map_or(wanted, |pods| pods.min(MOST_MEMBERS).max(wanted)))
 }
 
 /// The next step. Without the list of members, only pods are replaced.
@@ -224,6 +237,28 @@ mod tests {
         let mut deleted = pod(&etcd(waiting, ended));
         deleted.metadata.deletion_timestamp = serde_json::from_value(json!("2026-01-01T00:00:00Z")).unwrap();
         assert_eq!(observe_pod(&deleted), (PodState::Down, false));
+    }
+
+    #[test]
+    fn a_pod_stays_while_it_may_be_a_member() {
+        let unstarted = EtcdMember::default();
+        let voter = EtcdMember { started: true, ..EtcdMember::default() };
+        let learner = EtcdMember { learner: true, ..EtcdMember::default() };
+        let [unstarted, voter, learner] = [&unstarted, &voter, &learner].map(Some);
+        let three = TopoServerStatus { formed: true, members: Some(3), ..TopoServerStatus::default() };
+        for (what, entries, before, existing, wanted, expected) in [
+            ("never formed", [None; 3], None, Some(3), 1, (false, None, 1)),
+            ("forming", [voter, voter, unstarted], None, Some(3), 3, (false, Some(3), 3)),
+            ("formed", [voter; 3], None, Some(3), 3, (true, Some(3), 3)),
+            ("growing", [voter; 3], Some(&three), Some(3), 5, (true, Some(3), 5)),
+            ("shrinking", [voter, None, voter], Some(&three), Some(3), 1, (true, Some(3), 3)),
+            ("with a learner", [voter, learner, None], Some(&three), Some(3), 1, (true, Some(1), 2)),
+            ("silent", [None; 3], Some(&three), Some(5), 1, (true, Some(3), 5)),
+            ("without pods", [None; 3], Some(&three), None, 1, (true, Some(3), 3)),
+            ("scaled by hand", [None; 3], Some(&three), Some(9), 3, (true, Some(3), 7)),
+        ] {
+            assert_eq!(sizes(&entries, before, existing, wanted), expected, "{what}");
+        }
     }
 
     #[test]
