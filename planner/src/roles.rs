@@ -106,6 +106,9 @@ pub struct PoolerState {
     pub is_of_other_version: bool,
     /// True if it has data, but PostgreSQL does not run.
     pub stopped: bool,
+    /// True if it counts as stopped, but PostgreSQL answers logins with a refusal, as during a crash recovery. Known only for
+    /// a single instance.
+    pub is_recovering: bool,
     /// True if it has been part of the consensus with its current data: it has promised to ignore older terms,
     /// knows no later term than that of the primary, and is neither being restored nor initialized.
     pub has_taken_part: bool,

@@ -191,6 +191,10 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
         let absence = losses.absences.entry(pod.uid.clone()).or_insert_with(new);
         absence.note_answer(shard.roles.is_silent(&pod.name), now);
         absence.note_progress(&member.replayed, now);
+        // A crash recovery would begin anew after a restart, and no other instance takes over.
+        if shard.durability.is_single() && (member.is_recovering || !member.stopped) {
+            absence.since = now;
+        }
         absence.locked_up = member.is_locked_up.then(|| absence.locked_up.unwrap_or(now));
         absence.stopped = member.stopped.then(|| absence.stopped.unwrap_or(now));
     }

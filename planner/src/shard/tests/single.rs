@@ -60,6 +60,25 @@ fn a_fault_costs_its_pod_and_never_its_data() {
 }
 
 #[test]
+fn only_a_whole_minute_without_a_server_ends_a_start() {
+    let recovers: Change = |shard| {
+        fail(shard);
+        shard.member("a-0").is_recovering = true;
+    };
+    let awaits_containers: Change = |shard| {
+        shard.crash("a-0");
+        shard.unlead();
+    };
+    for start in [recovers, awaits_containers] {
+        let mut passes = Passes::new(single(), start);
+        assert_eq!(passes.during(0..2001), "");
+        fail(&mut passes.shard);
+        passes.shard.member("a-0").is_recovering = false;
+        assert_eq!(passes.during(2001..2100), "2060: restart a-0");
+    }
+}
+
+#[test]
 fn it_is_neither_elected_nor_switched_over() {
     let mut shard = single();
     let voter = Voter { pod: "a-0".to_owned(), cell: "a".to_owned(), recruited: Some(Position::default()) };
