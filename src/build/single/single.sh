@@ -17,10 +17,16 @@ refuse() {
 may_lack_commits() {
     [ ! -s "$MARK" ] || return 0
     timeline=$(sed -n 's/^START TIMELINE: //p' "$PGDATA/backup_label")
+    [ -n "$timeline" ] || return 0
     files=$(pgbackrest --stanza=multigres --config="${PGBACKREST_CONFIG:-$VOLUME/pgbackrest/pgbackrest.conf}" \
         --recurse repo-ls archive/multigres) || refuse 'the archive cannot be read. Make the repository readable'
     case $files in *"/$(printf %08X $((timeline + 1))).history"*) return 0 ;; esac
     return 1
+}
+
+# True if the data has served with standbys. The first backup of a new or restored shard has neither setting.
+was_replicated() {
+    grep -Eqs "^(synchronous_standby_names|primary_conninfo) = '[^']" "$PGDATA/postgresql.auto.conf"
 }
 
 check() {
@@ -29,12 +35,17 @@ check() {
         [ -z "$HAD_BACKUP" ] || refuse 'the data is lost, and no backup can be read. Bring one of them back'
         # The pooler discards this data after the first backup.
         exit 0
+    elif [ ! -e "$MARK" ] && { [ ! -f "$PGDATA/backup_label" ] || was_replicated; }; then
+        refuse "the data is from a shard with several instances, and may lack commits. Create the database with its former durabilityPolicy, or $RESTORE"
     elif [ -f "$PGDATA/backup_label" ]; then
         ! may_lack_commits ||
             refuse "the only instance has lost its data, and the backups may lack the last commits. Bring its volume back, or $RESTORE"
-    elif [ ! -e "$MARK" ]; then
-        refuse "its volume is from a shard with several instances, and may lack commits. Create the database with its former durabilityPolicy, or $RESTORE"
     fi
+}
+
+# Fails with 1 if a server refuses logins, and with 2 if none answers.
+is_ready() {
+    pg_isready -q -h "$VOLUME/pg_sockets" -p 5432 -U postgres -d "$DATABASE"
 }
 
 sql() {
@@ -53,7 +64,7 @@ appoint() {
     pg_ctl start -s -t 86400 -D "$PGDATA" -l "${POSTGRESQL_LOG:-/dev/null}" -o "-c listen_addresses= -c port=5432" \
         -o "-c unix_socket_directories=$VOLUME/pg_sockets -c hba_file=$VOLUME/single_hba.conf -c hot_standby=off"
     trap 'pg_ctl stop -s -D "$PGDATA"' EXIT
-    until pg_isready -q -h "$VOLUME/pg_sockets" -p 5432 -U postgres -d "$DATABASE"; do
+    until is_ready; do
         pg_ctl status -D "$PGDATA" >/dev/null
         sleep 0.2
     done
@@ -75,6 +86,10 @@ SQL
 
 check
 [ "$1" = prepare ] || exit 0
+# A pod that was deleted by force may still run on this node. PostgreSQL's lock does not reach into other pods, but its socket does.
+if is_ready || [ $? != 2 ]; then
+    refuse 'another server may still use this volume. Wait until the former pod has ended'
+fi
 grep -qsxF "$POOLER" "$MARK" || appoint
 # Nobody would promote a standby.
 rm -f "$PGDATA/standby.signal"

@@ -10,8 +10,9 @@ const PRELUDE: &str = r#"POD=pod-0 POOLER=a_b-0 DATABASE=app HAD_BACKUP='' PGDAT
 mkdir -p data/multigres data/pg_wal/archive_status
 uname() { echo pod-0; }
 pgbackrest() { echo "17-1/00000009.history $archive"; }
-pg_ctl() { echo "$1"; }
-pg_isready() { :; }
+pg_ctl() { echo "$1"; server=0; }
+pg_isready() { return "${server:-2}"; }
+setting() { echo "$1 = '$2'" >data/postgresql.auto.conf; }
 psql() { echo rule; }
 copy() { echo 'START TIMELINE: 9' >data/backup_label; touch data/standby.signal; }
 served() { echo a_b-0 >data/multigres/single; }
@@ -36,6 +37,13 @@ fn only_data_with_all_commits_becomes_the_primary() {
         ("copy; psql() { false; }", Err("start\nstop\n")),
         ("copy; POD=pod-1", Err("only pod pod-1")),
         ("touch data/standby.signal", Err("several instances")),
+        ("copy; setting synchronous_standby_names 'ANY 1 (a)'", Err("several instances")),
+        ("copy; setting primary_conninfo host=a", Err("several instances")),
+        ("copy; setting primary_conninfo ''", APPOINTED),
+        ("echo 'BACKUP METHOD: pg_rewind' >data/backup_label", Err("may lack")),
+        ("served; server=0", Err("another server")),
+        ("served; server=1", Err("another server")),
+        ("copy; server=1", Err("another server")),
     ] {
         let volume = tempfile::tempdir().unwrap();
         let script = format!("{PRELUDE}{state}\n{SCRIPT}");
