@@ -5,7 +5,7 @@ use kube::ResourceExt;
 use multigres_crds::labels::SERVES_READS;
 use serde_json::json;
 
-use super::backups::{completed, request};
+use super::backups::{backed_up, completed, request};
 use super::restore::{archive, has_words, read};
 use crate::bench::{Bench, delete_namespace, with_wanted_postgresql};
 use crate::cluster::{Cluster, Manifest, Seen, create_namespace};
@@ -19,6 +19,7 @@ pub async fn one_instance_restarts_and_becomes_three(bench: &mut Bench) -> anyho
     create_namespace(node, NAMESPACE).await?;
     let mut small = Cluster::serving(node, report, manifest("small", &[])?).await?;
     let seen = small.ready().await?;
+    backed_up(&small).await?;
     let pod = seen.primary().context("nobody leads")?;
     small.local_sql(pod, "create table kept as select generate_series(1, 100)").await?;
 
@@ -31,6 +32,7 @@ pub async fn one_instance_restarts_and_becomes_three(bench: &mut Bench) -> anyho
 
     request(&small, "of-one", json!({"type": "incremental"})).await?;
     completed(&small, "of-one").await?;
+    backed_up(&small).await?;
     small.local_sql(pod, "insert into kept select generate_series(101, 150)").await?;
     archive(&small, pod).await?;
     small.journal.retire();
