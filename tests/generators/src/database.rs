@@ -75,7 +75,7 @@ fn for_groups(mut restore: Value, groups: Option<&Value>) -> Value {
 }
 
 /// Roles for applications.
-fn roles() -> impl Strategy<Value = Value> {
+pub fn roles() -> impl Strategy<Value = Value> {
     let password = maybe(Just(json!({ "name": "password", "key": "app" })));
     let role = (select(&["owner", "readWrite", "readOnly"][..]), password, maybe(number(1..9)));
     btree_map(select(&["app", "app_2", "reports"][..]), role, 0..3).prop_map(|roles| {

@@ -9,7 +9,9 @@ mod database;
 mod fault;
 mod fields;
 mod hostile;
+mod newest;
 
 pub use cluster::{admissible, admissible_in};
 pub use fault::{broken, broken_in};
 pub use hostile::hostile_in;
+pub use newest::of_revision_7;

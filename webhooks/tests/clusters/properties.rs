@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use generators::{admissible, broken};
+use generators::{admissible, broken, of_revision_7};
 use multigres_crds::kind::ChildKind;
 use multigres_crds::v1alpha1::StringMap;
 use multigres_webhooks::admit::{Admission, Phase, handle};
@@ -80,17 +80,21 @@ fn survives(written: &Value, stored: &Value) -> bool {
     }
 }
 
+fn any_valid() -> impl Strategy<Value = Value> {
+    admissible().boxed().prop_union(of_revision_7().boxed())
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 128, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn admissible_clusters_are_admitted(cluster in admissible()) {
+    fn admissible_clusters_are_admitted(cluster in any_valid()) {
         let report = judge(&cluster, None, &Empty);
         prop_assert!(report.errors.is_empty(), "{:#?}", report.errors);
     }
 
     #[test]
-    fn defaulting_keeps_user_values_and_is_idempotent(cluster in admissible()) {
+    fn defaulting_keeps_user_values_and_is_idempotent(cluster in any_valid()) {
         let stored = defaulted(&cluster).unwrap();
         prop_assert!(survives(&cluster, &stored), "{}", stored);
         prop_assert_eq!(defaulted(&stored).unwrap(), stored);
