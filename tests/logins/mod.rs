@@ -151,6 +151,28 @@ async fn each_role_reaches_only_its_own_database() {
 }
 
 #[tokio::test]
+async fn no_indirect_right_keeps_another_database_open() {
+    let Some(instance) = Instance::start("17.10").await else { return };
+    let admin = instance.login("postgres", MAIN).await.unwrap();
+    for opening in [
+        "grant pg_monitor to git",
+        r#"alter database "web-shop" owner to git"#,
+        r#"grant connect on database "team-wiki" to wiki with grant option;
+        set local role wiki; grant connect on database "team-wiki" to public, git"#,
+        r#"grant connect on database "team-wiki" to shop with grant option;
+        set local role shop; grant connect on database "team-wiki" to git"#,
+    ] {
+        value(&admin, opening).await;
+        assert!(value(&admin, &further::inspect()).await.contains(&further::owner("git")));
+        assert_eq!(instance.open_to("git").await, ["git"], "{opening}");
+        assert_eq!(instance.open_to("wiki").await, ["team-wiki"], "{opening}");
+        let owner = "select datdba::regrole from pg_database where datname = current_database()";
+        assert_eq!(value(&admin, owner).await, "multigres_owner", "{opening}");
+        converge(&admin, &instance.shard.spec).await;
+    }
+}
+
+#[tokio::test]
 async fn own_rules_neither_lock_out_the_components_nor_open_a_database() {
     let Some(Instance { running, server, port, mut shard }) = Instance::start("17.10").await else { return };
     drop(running);
@@ -191,6 +213,7 @@ async fn own_rules_neither_lock_out_the_components_nor_open_a_database() {
         create role multigres_import login password 'word' in role multigres_owner; alter role shop replication",
     )
     .await;
+    value(&instance.login("postgres", MAIN).await.unwrap(), &protection(&instance.shard.spec)).await;
     for role in ["postgres", POOLER, "multigres_monitor", "multigres_import"] {
         assert!(instance.login(role, MAIN).await.is_some(), "{role}");
     }

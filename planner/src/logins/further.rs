@@ -8,11 +8,16 @@ use postgres_protocol::escape::{escape_identifier, escape_literal};
 use super::groups::{ACCESS, GROUPS, OWNER, group_in};
 use super::protection::block;
 
-/// Query whose result is a JSON object with the owner of each database.
-pub const OWNERS: &str = "select pg_catalog.json_object_agg(datname, pg_catalog.pg_get_userbyid(datdba)) \
-    from pg_catalog.pg_database";
 /// Query for the values that the last [`elsewhere`] has returned.
 pub const OUTPUT: &str = "select pg_catalog.pg_read_file('../statements.out')";
+
+/// Statements that close open databases. Their result is a JSON object with the owner of each database.
+pub fn inspect() -> String {
+    format!(
+        "select pg_catalog.json_object_agg(datname, pg_catalog.pg_get_userbyid(datdba)) from pg_catalog.pg_database;\n{}",
+        block(include_str!("isolation.sql"))
+    )
+}
 
 /// The group that owns a further database once it is complete.
 pub fn owner(database: &str) -> String {

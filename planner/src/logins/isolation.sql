@@ -18,6 +18,14 @@ begin
   if not exists (select from pg_catalog.jsonb_each_text(homes) where value <> '') then
     return;
   end if;
+  -- A role that is taken over may own the main database, and could then open or drop it.
+  for place in
+    select datname from pg_catalog.pg_database
+    where datname in (pg_catalog.current_database(), 'postgres') and homes ->> datdba::pg_catalog.text <> ''
+  loop
+    execute pg_catalog.format('alter database %I owner to %s', place.datname, coalesce(
+      case when place.datname = pg_catalog.current_database() then pg_catalog.to_regrole('multigres_owner') end, 'postgres'));
+  end loop;
   for place in
     select oid, datname, pg_catalog.has_database_privilege('public', oid, 'connect') as is_open, is_main,
       coalesce(datacl, pg_catalog.acldefault('d', datdba)) as rights,
@@ -26,23 +34,24 @@ begin
     -- An interrupted `drop database` leaves this limit.
     where datallowconn and datconnlimit <> -2
   loop
-    if place.is_open then
-      execute pg_catalog.format('revoke connect on database %I from public', place.datname);
-    end if;
+    for who in
+      select grantor, coalesce(nullif(grantee, 0)::pg_catalog.regrole::pg_catalog.text, 'public') as grantee
+      from pg_catalog.aclexplode(place.rights)
+      where privilege_type = 'CONNECT' and (grantee = 0 or homes ->> grantee::pg_catalog.text <> place.home)
+    loop
+      -- Only its grantor can revoke a right. An earlier turn may have revoked it together with that of the grantor.
+      continue when not pg_catalog.has_database_privilege(who.grantor, place.oid, 'connect with grant option');
+      execute pg_catalog.format('set local role %s; revoke connect on database %I from %s cascade; set local role none',
+        who.grantor::pg_catalog.regrole, place.datname, who.grantee);
+    end loop;
     -- The roles that could connect before still can, unless they have another home.
     for who in
       select rolname from pg_catalog.pg_authid
-      where (place.is_open and rolcanlogin or place.is_main and rolname in ('multigres_read_only', 'pg_monitor'))
+      where (place.is_open and rolcanlogin or place.is_main and rolname in ('multigres_read_only', 'multigres_monitor'))
         and coalesce(homes ->> oid::pg_catalog.text, '') = place.home
         and not pg_catalog.has_database_privilege(oid, place.oid, 'connect')
     loop
       execute pg_catalog.format('grant connect on database %I to %I', place.datname, who.rolname);
-    end loop;
-    for who in
-      select grantee::pg_catalog.regrole from pg_catalog.aclexplode(place.rights)
-      where privilege_type = 'CONNECT' and homes ->> grantee::pg_catalog.text <> place.home
-    loop
-      execute pg_catalog.format('revoke connect on database %I from %s cascade', place.datname, who.grantee);
     end loop;
     perform pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
     where datid = place.oid and homes ->> usesysid::pg_catalog.text <> place.home;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use multigres_crds::v1alpha1::{Extension, FurtherDatabase, MultiShard};
 use multigres_planner::extensions::{AVAILABLE, Available, Need, need};
 use multigres_planner::logins::further;
-use multigres_planner::shard::ShardState;
+use multigres_planner::shard::{Pod, ShardState};
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
 use serde::de::DeserializeOwned;
@@ -17,6 +17,8 @@ use crate::status::Trouble;
 
 /// Interval at which PostgreSQL is asked again, although the spec and the primary's pod are the same.
 const CHECK_INTERVAL: Duration = Duration::from_mins(1);
+/// The same for the extensions of further databases, which cost a session each, if all was right.
+const FURTHER_INTERVAL: Duration = Duration::from_mins(10);
 /// Time after which the remaining statements wait for the next pass, so that they do not delay a failover.
 const BUDGET: Duration = Duration::from_secs(3);
 
@@ -25,6 +27,8 @@ const BUDGET: Duration = Duration::from_secs(3);
 pub struct CheckedExtensions {
     of: Subject,
     at: Moment,
+    /// The last check that read the extensions of all further databases.
+    all_at: Moment,
     trouble: Option<Trouble>,
 }
 
@@ -35,6 +39,7 @@ struct Subject {
     further: Vec<FurtherDatabase>,
     primary_uid: String,
     are_pods_current: bool,
+    is_guarded: bool,
 }
 
 /// Gives the primary the databases and extensions of the spec. Returns the reason why one is not as the spec says.
@@ -49,16 +54,27 @@ pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opti
         further: shard.spec.further_databases.clone(),
         primary_uid: primary.uid.clone(),
         are_pods_current: !state.has_work(),
+        is_guarded: shard.spec.further_databases.is_empty()
+            || cx
+                .memory
+                .with(shard, |known| is_guarded(primary, &state.pods, |uid| known.joined.uses_role(uid))),
     };
     let last = last.filter(|last| last.of == of);
     if let Some(last) = last.as_ref().filter(|last| state.now.since(last.at) < CHECK_INTERVAL) {
         return last.trouble.clone();
     }
-    let was_right = last.is_some_and(|last| last.trouble.is_none());
-    let result = Check { shard, cx, began: cx.clock.moment() }.run(of.are_pods_current, was_right).await;
-    let checked = result.clone().ok().map(|trouble| CheckedExtensions { of, at: state.now, trouble });
+    let right = last.filter(|last| last.trouble.is_none() && state.now.since(last.all_at) < FURTHER_INTERVAL);
+    let mut check = Check { shard, cx, began: cx.clock.moment(), unanswered: None };
+    let result = check.run(&of, right.is_some()).await;
+    let all_at = right.map_or(state.now, |right| right.all_at);
+    let checked = result.clone().ok().map(|trouble| CheckedExtensions { of, at: state.now, all_at, trouble });
     cx.memory.with(shard, |known| known.extensions = checked);
     result.unwrap_or_else(Some)
+}
+
+/// True if gateways refuse the roles of further databases. They do so only with poolers that use their own role.
+fn is_guarded(primary: &Pod, pods: &[Pod], uses_role: impl Fn(&str) -> bool) -> bool {
+    uses_role(&primary.uid) && pods.iter().all(|pod| pod.outdated.is_none() || uses_role(&pod.uid))
 }
 
 /// A comparison of the primary with the spec. An error means that the next pass must repeat it.
@@ -66,20 +82,26 @@ struct Check<'a> {
     shard: &'a MultiShard,
     cx: &'a Context,
     began: Moment,
+    /// Why a change got no answer. Each further one would wait as long, and delay a failover.
+    unanswered: Option<String>,
 }
 
 impl Check<'_> {
-    /// Further databases cost a session each, so their extensions are not read again if all was right.
-    async fn run(&self, are_pods_current: bool, was_right: bool) -> Result<Option<Trouble>, Trouble> {
-        let spec = &self.shard.spec;
+    /// Compares everything, except the extensions of complete further databases if all was right lately.
+    async fn run(&mut self, of: &Subject, was_right: bool) -> Result<Option<Trouble>, Trouble> {
+        let (spec, are_pods_current) = (&self.shard.spec, of.are_pods_current);
         let (mut due, mut refused) = (Vec::new(), None);
         let mut owners: BTreeMap<String, String> = BTreeMap::new();
         if !spec.further_databases.is_empty() {
-            owners = self.read(further::OWNERS, 1).await?.remove(0);
+            owners = self.read(&further::inspect(), 1).await?.remove(0);
         }
         for FurtherDatabase { name, extensions, .. } in &spec.further_databases {
             let is_complete = owners.get(name) == Some(&further::owner(name));
-            if !is_complete
+            if !(is_complete || of.is_guarded) {
+                let message =
+                    format!("Database {} waits until the instances run workloadRevision 7.", quote(name));
+                refused = Some(Trouble::passing(Reason::DatabasePending, message));
+            } else if !is_complete
                 && let Some(why) =
                     self.change(further::provide(&spec.database, name, owners.contains_key(name))).await?
             {
@@ -129,8 +151,13 @@ impl Check<'_> {
     }
 
     /// Runs statements, and returns why they failed. Only a success ends a long check, so that the next one gets further.
-    async fn change(&self, statements: String) -> Result<Option<String>, Trouble> {
+    async fn change(&mut self, statements: String) -> Result<Option<String>, Trouble> {
+        if self.unanswered.is_some() {
+            return Ok(self.unanswered.clone());
+        }
         let failure = topology::execute(self.shard, self.cx, statements).await.err();
+        let unanswered = failure.as_ref().filter(|trouble| trouble.reason != Reason::RolesRefused);
+        self.unanswered = unanswered.map(|trouble| trouble.message.clone());
         if failure.is_none() && self.cx.clock.moment().since(self.began) > BUDGET {
             return Err(Trouble::passing(
                 Reason::DatabasePending,
@@ -142,7 +169,7 @@ impl Check<'_> {
 
     /// Creates or updates an extension, and returns the problem with it. An update waits until every instance has the new image.
     async fn provide(
-        &self,
+        &mut self,
         database: Option<&str>,
         extension: &Extension,
         available: &[Available],
@@ -167,5 +194,27 @@ impl Check<'_> {
             .change(statements)
             .await?
             .map(|why| format!("Extension {name} is not as the spec says: {why}.")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use multigres_planner::shard::Outdated;
+
+    use super::*;
+
+    #[test]
+    fn further_databases_wait_only_for_poolers_without_their_role() {
+        let pod = |uid: &str, outdated| Pod { uid: uid.to_owned(), outdated, ..Pod::default() };
+        for (primary, standby, expected) in [
+            ("with", pod("with", Some(Outdated::Template)), true),
+            ("with", pod("pending", None), true),
+            ("with", pod("without", Some(Outdated::Template)), false),
+            ("with", pod("without", Some(Outdated::Role)), false),
+            ("without", pod("with", None), false),
+        ] {
+            let pods = [pod(primary, None), standby];
+            assert_eq!(is_guarded(&pods[0], &pods, |uid| uid == "with"), expected, "{pods:?}");
+        }
     }
 }
