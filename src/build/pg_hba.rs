@@ -9,9 +9,11 @@ pub fn file(shard: &MultiShardSpec) -> Option<(&'static str, String)> {
     if shard.pg_hba.is_empty() {
         return None;
     }
+    // No role can have the name that `checks.pl` gives. A rejection would log each check, several times a second.
     let mut text = format!(
         "host all,replication postgres,{POOLER},multigres_import all scram-sha-256\n\
-         hostnossl all {MONITOR} samehost scram-sha-256\n"
+         hostnossl all {MONITOR} samehost scram-sha-256\n\
+         local all pg_isready scram-sha-256\n"
     );
     text.extend(shard.pg_hba.iter().filter_map(line));
     Some(("pg_hba_own.conf", text))

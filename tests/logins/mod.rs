@@ -217,6 +217,12 @@ async fn own_rules_neither_lock_out_the_components_nor_open_a_database() {
     for role in ["postgres", POOLER, "multigres_monitor", "multigres_import"] {
         assert!(instance.login(role, MAIN).await.is_some(), "{role}");
     }
+    let check =
+        Config::new().host_path(instance.server.host()).port(port).user("pg_isready").connect(NoTls).await;
+    assert!(
+        check.is_err_and(|error| error.as_db_error().is_none()),
+        "a check is only asked for its password"
+    );
     for way in ["host=127.0.0.1 replication=true".to_owned(), format!("host={}", instance.server.host())] {
         for role in [POOLER, "shop"] {
             let address = format!("{way} port={port} dbname={MAIN} user={role} password=word");
