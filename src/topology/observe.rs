@@ -71,8 +71,11 @@ pub async fn observe_without(
         }
     }
     let has_own_role = shard.pods.has(Feature::PoolerRole);
-    let mut poolers =
-        join_all(registered.into_iter().map(|pooler| ask(pooler.with_own_role(has_own_role), lost))).await;
+    let is_single = shard.durability_policy.is_single();
+    let mut poolers = join_all(
+        registered.into_iter().map(|pooler| ask(pooler.with_own_role(has_own_role), lost, is_single)),
+    )
+    .await;
     let unknown = Box::pin(announcement::unannounced(&poolers)).await;
     for observed in &mut poolers {
         observed.is_unannounced = unknown.as_deref() == Some(observed.record().pod());
@@ -96,7 +99,7 @@ async fn ask_further(observed: ObservedPooler, is_vacant: bool) -> ObservedPoole
 }
 
 /// Asks a pooler for its status. If it does not answer, or cannot log in to PostgreSQL, looks for the reason.
-async fn ask(pooler: Pooler, lost: Option<&str>) -> ObservedPooler {
+async fn ask(pooler: Pooler, lost: Option<&str>, is_single: bool) -> ObservedPooler {
     if lost == Some(pooler.pod()) {
         return ObservedPooler { is_unreachable: true, ..ObservedPooler::new(pooler, None) };
     }
@@ -104,7 +107,9 @@ async fn ask(pooler: Pooler, lost: Option<&str>) -> ObservedPooler {
     if let Err(error) = &answer {
         tracing::debug!(%error, pod = pooler.pod(), "its status is not known");
     }
-    let kept_out = |answer: &StatusResponse| answer.status.as_ref().is_some_and(Status::is_kept_out);
+    // pgctld reports a server that recovers as stopped.
+    let has_no_session = |status: &Status| status.is_kept_out() || (is_single && status.is_stopped());
+    let kept_out = |answer: &StatusResponse| answer.status.as_ref().is_some_and(has_no_session);
     let login_failure =
         if answer.as_ref().is_ok_and(kept_out) { poolers::login_failure(&pooler).await } else { None };
     let is_locked_up =

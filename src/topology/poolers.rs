@@ -24,9 +24,11 @@ const CREDENTIALS: [&str; 2] = [
     "/multipoolerservice.MultipoolerService/GetAuthCredentials",
 ];
 /// PostgreSQL's messages for some failures. A pooler passes on only the text, without the SQLSTATE.
-const MESSAGES: [(&str, LoginFailure); 2] = [
+const MESSAGES: [(&str, LoginFailure); 3] = [
     ("password authentication failed", LoginFailure::WrongPassword),
     ("No space left on device", LoginFailure::FullVolume),
+    // These are the pooler's words, so they are the same in each language of the server.
+    ("startup failed: ", LoginFailure::Refused),
 ];
 
 /// Only v0.1.0 has this method.
@@ -43,6 +45,8 @@ pub enum LoginFailure {
     WrongPassword,
     /// The data volume is full. After a crash, the first session has to write files.
     FullVolume,
+    /// PostgreSQL runs, and refuses the login for another reason, such as a recovery.
+    Refused,
 }
 
 /// Asks a pooler for its status. Also returns true if it knows the method only by its later name.
@@ -218,6 +222,12 @@ mod tests {
                 "failed to get admin connection: FATAL: sorry, too many clients already",
                 None,
             ),
+            (
+                Code::Unavailable,
+                "failed to create admin connection: startup failed: FATAL: the database system is starting up",
+                Some(LoginFailure::Refused),
+            ),
+            (Code::Unavailable, "failed to create admin connection: failed to connect to Unix socket", None),
             (Code::NotFound, "user \"multigres-operator\" not found", None),
             (Code::Unimplemented, "", None),
         ] {

@@ -156,6 +156,8 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
             is_locked_up: observed.is_locked_up,
             is_of_other_version: observed.is_of_other_version,
             stopped: observed.status().is_some_and(Status::is_stopped),
+            is_recovering: observed.status().is_some_and(Status::is_stopped)
+                && observed.login_failure == Some(LoginFailure::Refused),
             has_taken_part: observed.is_member() && observed.term() <= leader_term,
             abandoned: role == Role::Standby && leader_term.is_some_and(|term| observed.is_abandoned(term)),
             is_half_promoted: half_promoted.as_ref() == Some(&id),
