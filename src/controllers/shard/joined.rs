@@ -32,6 +32,11 @@ struct Facts {
 }
 
 impl Joined {
+    /// True if the pooler of the pod with this uid is known to use its own role.
+    pub fn uses_role(&self, uid: &str) -> bool {
+        self.0.get(uid).is_some_and(|(_, facts)| facts.uses_role)
+    }
+
     /// True if the pooler of the pod with this uid would get its own role by a restart.
     pub fn awaits_role(&self, uid: &str) -> bool {
         self.0.get(uid).is_some_and(|(_, facts)| facts.has_role && !facts.uses_role)

@@ -13,9 +13,13 @@ use crate::controllers::child::topology;
 use crate::status::ConditionState;
 use crate::topology::Roles;
 
-/// The version of the collation that the database has recorded, and that of the running server.
-const COLLATIONS: &str = "select pg_catalog.json_build_array(datcollversion, pg_catalog.pg_database_collation_actual_version(oid)) \
-                          from pg_catalog.pg_database where datname operator(pg_catalog.=) pg_catalog.current_database()";
+/// The version of the collation that a database has recorded, that of the running server, and its name for SQL. Of the main
+/// database and the further ones, it is the first whose versions differ.
+const COLLATIONS: &str = "select pg_catalog.json_build_array(datcollversion, actual, pg_catalog.quote_ident(datname)) \
+    from pg_catalog.pg_database, pg_catalog.pg_database_collation_actual_version(oid) as actual \
+    where datname operator(pg_catalog.=) pg_catalog.current_database() \
+    or pg_catalog.starts_with(pg_catalog.pg_get_userbyid(datdba), 'multigres_owner_') \
+    order by datcollversion operator(pg_catalog.=) actual, datname limit 1";
 /// Interval at which they are read again while they differ, or are unknown. Otherwise, only another pod can change them.
 const RECHECK_INTERVAL: Duration = Duration::from_mins(1);
 
@@ -25,14 +29,12 @@ pub struct Collations {
     /// Uid of the primary's pod.
     pod: String,
     at: Moment,
-    versions: Option<[Option<String>; 2]>,
+    versions: Option<[Option<String>; 3]>,
 }
 
 /// All conditions that apply.
 pub async fn conditions(shard: &MultiShard, cx: &Context, state: &ShardState) -> Vec<ConditionState> {
-    let collation = collations(shard, cx, state)
-        .await
-        .and_then(|versions| changed_collation(&shard.spec.database, versions));
+    let collation = collations(shard, cx, state).await.and_then(changed_collation);
     let hashed = cx.memory.with(shard, |known| {
         let superuser = known.password.right().is_some_and(is_hash).then_some("postgres");
         superuser.or(known.role_with_hash.as_deref()).map(hashed_password)
@@ -55,11 +57,11 @@ fn hashed_password(role: &str) -> ConditionState {
     ConditionState::new(PASSWORD_IS_HASH, true, Reason::PasswordIsHash, message)
 }
 
-async fn collations(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<[Option<String>; 2]> {
+async fn collations(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<[Option<String>; 3]> {
     let last = cx.memory.with(shard, |known| known.collations.clone());
     let primary = state.writable_primary().filter(|_| !state.handovers.is_under_way);
     let is_current = |last: &Collations, pod: &str| {
-        let are_equal = last.versions.as_ref().is_some_and(|[recorded, actual]| recorded == actual);
+        let are_equal = last.versions.as_ref().is_some_and(|[recorded, actual, _]| recorded == actual);
         last.pod == pod && (are_equal || state.now.since(last.at) < RECHECK_INTERVAL)
     };
     let Some(primary) = primary.filter(|pod| !last.as_ref().is_some_and(|last| is_current(last, &pod.uid)))
@@ -67,18 +69,19 @@ async fn collations(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opt
         return last?.versions;
     };
     let answer = topology::execute(shard, cx, COLLATIONS.to_owned()).await.ok().flatten();
-    let read: Option<[Option<String>; 2]> = answer.and_then(|answer| serde_json::from_str(&answer).ok());
+    let read: Option<[Option<String>; 3]> = answer.and_then(|answer| serde_json::from_str(&answer).ok());
     // A failed reading keeps a known difference, and is repeated.
-    let versions = read.or_else(|| last?.versions.filter(|[recorded, actual]| recorded != actual));
+    let versions = read.or_else(|| last?.versions.filter(|[recorded, actual, _]| recorded != actual));
     let reading = Collations { pod: primary.uid.clone(), at: state.now, versions: versions.clone() };
     cx.memory.with(shard, |known| known.collations = Some(reading));
     versions
 }
 
-fn changed_collation(database: &str, [recorded, actual]: [Option<String>; 2]) -> Option<ConditionState> {
+fn changed_collation([recorded, actual, database]: [Option<String>; 3]) -> Option<ConditionState> {
     let (recorded, actual) = recorded.zip(actual).filter(|(recorded, actual)| recorded != actual)?;
+    let database = database?;
     let message = format!(
-        "The database was created with collation version {}, and its image has {}. Run REINDEX DATABASE {database}, and \
+        "Database {database} was created with collation version {}, and its image has {}. Run REINDEX DATABASE {database}, and \
          then ALTER DATABASE {database} REFRESH COLLATION VERSION.",
         quote(&recorded),
         quote(&actual)
@@ -95,11 +98,11 @@ mod tests {
     #[test]
     fn only_two_known_versions_of_a_collation_can_differ() {
         for (versions, expected) in [
-            ([Some("2.36"), Some("2.41")], true),
-            ([Some("2.41"), Some("2.41")], false),
-            ([None, Some("2.41")], false),
+            ([Some("2.36"), Some("2.41"), Some("app")], true),
+            ([Some("2.41"), Some("2.41"), Some("app")], false),
+            ([None, Some("2.41"), Some("app")], false),
         ] {
-            let condition = changed_collation("app", versions.map(|version| version.map(str::to_owned)));
+            let condition = changed_collation(versions.map(|version| version.map(str::to_owned)));
             assert_eq!(condition.is_some(), expected, "{versions:?}");
         }
     }
