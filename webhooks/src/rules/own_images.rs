@@ -10,7 +10,7 @@ use crate::rules::images::{PostgresImage, Reference, used_by_pools};
 
 rule!(
     /// A PostgreSQL image needs pgctld and pgBackRest: its own, or those of `images.pgctld`, which run only on Debian.
-    /// It also needs the locale `en_US.UTF-8`, and user 999 before `workloadRevision` 7.
+    /// Those of CloudNativePG need `workloadRevision` 7, which adds user 999 and the locale `en_US.UTF-8`.
     W26 = cluster: missing_pgctld
 );
 
@@ -20,9 +20,10 @@ fn missing_pgctld(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         pgctld: pgctld_image(spec, database, pool),
     });
     let spec = cx.new.spec();
-    let adds_user = Feature::AnyUser.is_in(spec.workload_revision) || spec.assigned_user_ids == Some(true);
+    let adds_locale = Feature::AnyUser.is_in(spec.workload_revision);
+    let adds_user = adds_locale || spec.assigned_user_ids == Some(true);
     for (images, (database, _)) in images {
-        if let Some(problem) = images.problem(adds_user) {
+        if let Some(problem) = images.problem(adds_user, adds_locale) {
             report.warn(format!("image {problem} ({})", quote(&database.template.name)));
         }
     }
@@ -39,7 +40,7 @@ struct Images<'a> {
 impl Images<'_> {
     /// Explains why pods certainly do not start with these images, according to their names. None if they may
     /// start.
-    fn problem(&self, adds_user: bool) -> Option<String> {
+    fn problem(&self, adds_user: bool, adds_locale: bool) -> Option<String> {
         let is_brought = self.pgctld.is_some();
         let image = self.pgctld.unwrap_or(self.postgres);
         let reference = Reference::split(image);
@@ -56,7 +57,10 @@ impl Images<'_> {
             Some(lacks("pgctld and pgBackRest"))
         } else if is_brought && reference.is_copy_of("multigres") {
             Some(lacks("pgctld"))
-        } else if postgres.is_cloudnative() && postgres.tag().is_some_and(|tag| tag.contains("-minimal")) {
+        } else if postgres.is_cloudnative()
+            && !adds_locale
+            && postgres.tag().is_some_and(|tag| tag.contains("-minimal"))
+        {
             Some("type minimal of CloudNativePG lacks locale en_US.UTF-8: use type standard".to_owned())
         } else if postgres.is_cloudnative() && !adds_user {
             Some(format!(
@@ -129,7 +133,8 @@ mod tests {
             &[
                 (with("17-standard-trixie", 7), &[]),
                 (with("17.5", 6), &[user]),
-                (with("17-minimal-trixie", 7), &[locale]),
+                (with("17-minimal-trixie", 7), &[]),
+                (with("17-minimal-trixie", 6), &[locale]),
             ],
         );
     }
