@@ -45,7 +45,7 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
     tokio::spawn(async move {
         let survey = tokio::select! {
             survey = timeout(OUTDATED, global.survey(&shard.spec, &order)) => survey,
-            () = cx.fence.closed() => return,
+            () = cx.fence.clone().closed() => return,
         };
         match survey {
             Ok(Ok(survey)) => {
