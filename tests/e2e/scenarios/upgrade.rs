@@ -11,6 +11,7 @@ use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::ResourceExt;
 use kube::api::ListParams;
+use multigres_crds::revision::{NEWEST, REVISION_6};
 use serde_json::json;
 use testbed::{Image, Kubectl};
 use tokio::time::{sleep, timeout};
@@ -18,10 +19,12 @@ use tokio::time::{sleep, timeout};
 use super::backups::{completed, request};
 use super::replicas::{SOME, are_replaced, restarts};
 use super::repository::{journal_is_restored, keep_journal};
+use super::rollout::rolled_out;
 use crate::bench::{Bench, OPERATOR, OPERATOR_IMAGE};
 use crate::buckets::serve_buckets;
 use crate::cluster::{Cluster, INTERVAL, PATIENCE};
 use crate::episode::Episode;
+use crate::patients::Patients;
 use crate::report::Report;
 use crate::reviews::Reviews;
 
@@ -38,7 +41,7 @@ pub fn earlier_build() -> Option<PathBuf> {
 }
 
 /// During the upgrade and the downgrade, no review fails and no pod of a cluster restarts. The steps are those of
-/// UPGRADING.md. The new build restores a backup of the earlier one.
+/// UPGRADING.md. The new build restores a backup of the earlier one, and moves a cluster of revision 6 or later to the newest.
 pub async fn the_operator_is_upgraded_and_downgraded(bench: &mut Bench) -> anyhow::Result<()> {
     let earlier = earlier_build().context("only `make upgrade FROM=COMMIT` runs this")?;
     // After a failed attempt, the new build may still run.
@@ -80,6 +83,21 @@ pub async fn the_operator_is_upgraded_and_downgraded(bench: &mut Bench) -> anyho
             journal_is_restored(node, cluster, &format!("backup: {backup}"), rows).await?;
         }
     }
+    if (REVISION_6..NEWEST).any(|number| revision.trim_end().ends_with(&format!(" {number}"))) {
+        apply(&kubectl, report, new, &["manifests", "--image", NEW_IMAGE]).await?;
+        are_replaced(node, report).await?;
+        change_revision(cluster, ("\nspec:\n", &format!("\nspec:\n  workloadRevision: {NEWEST}\n"))).await?;
+    }
+    Ok(())
+}
+
+/// Moves a cluster to another revision by a change of its manifest. No statement through a gateway fails.
+pub async fn change_revision(cluster: &mut Cluster, change: (&str, &str)) -> anyhow::Result<()> {
+    // A revision may also replace the gateways, which wait only for some time until their sessions end.
+    let patients = Patients::with_lifetime(cluster.journal.gateway(), Duration::from_secs(20)).await?;
+    let what = "the move to a later revision";
+    rolled_out(cluster, what, &[change]).await?;
+    patients.finish(&cluster.report, what).await?;
     Ok(())
 }
 

@@ -12,8 +12,7 @@ use tokio::time::sleep;
 use super::faults::{Trial, Voter};
 use crate::bench::{Bench, delete_namespace, two_cells};
 use crate::cluster::Cluster;
-use crate::patients::Patients;
-use crate::scenarios::rollout::rolled_out;
+use crate::scenarios::upgrade::change_revision;
 
 pub const NAMESPACE: &str = "own-superuser";
 
@@ -51,11 +50,7 @@ pub async fn an_updated_cluster_gets_the_superuser(bench: &mut Bench) -> anyhow:
     let mut manifest = two_cells().within(NAMESPACE);
     manifest.text = manifest.text.replacen("\nspec:\n", "\nspec:\n  workloadRevision: 6\n", 1);
     let mut cluster = Cluster::online(&bench.node, &bench.report, manifest).await?;
-    // A revision may also replace the gateways, which wait only for some time until their sessions end.
-    let patients = Patients::with_lifetime(cluster.journal.gateway(), Duration::from_secs(20)).await?;
-    let what = "an update from revision 6 to 7";
-    rolled_out(&mut cluster, what, &[("workloadRevision: 6", "workloadRevision: 7")]).await?;
-    patients.finish(&cluster.report, what).await?;
+    change_revision(&mut cluster, ("workloadRevision: 6", "workloadRevision: 7")).await?;
     each_pooler_uses_it(&cluster).await?;
     drop(cluster);
     delete_namespace(&bench.node, NAMESPACE).await
