@@ -682,6 +682,16 @@ spec:
                 description: Backups of all databases. Each database can override these settings.
                 nullable: true
                 properties:
+                  compression:
+                    description: "Compression of new backups and WAL. A change restarts the instances. Default: `zstd`."
+                    enum:
+                    - zstd
+                    - lz4
+                    - gzip
+                    - bzip2
+                    - none
+                    nullable: true
+                    type: string
                   drill:
                     description: |-
                       Regular tests of the newest backup: a copy is restored, started, checked, and deleted. The database is not
@@ -787,6 +797,29 @@ spec:
                             type: string
                         required:
                         - name
+                        type: object
+                      credentialsKeys:
+                        description: Other names for the keys of `credentialsSecretRef`.
+                        nullable: true
+                        properties:
+                          accessKeyId:
+                            description: "Default: `AWS_ACCESS_KEY_ID`."
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          secretAccessKey:
+                            description: "Default: `AWS_SECRET_ACCESS_KEY`."
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          sessionToken:
+                            description: "Default: `AWS_SESSION_TOKEN`."
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            type: string
                         type: object
                       credentialsSecretRef:
                         description: "Secret with keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. Default: the identity of the pod."
@@ -1866,7 +1899,7 @@ spec:
                       description: Template of a database.
                       properties:
                         name:
-                          description: Name of the database, an unquoted PostgreSQL identifier, unique in the cluster.
+                          description: Name of the database in PostgreSQL, unique in the cluster.
                           maxLength: 63
                           type: string
                         spec:
@@ -1876,6 +1909,16 @@ spec:
                               description: Backups of this database.
                               nullable: true
                               properties:
+                                compression:
+                                  description: "Compression of new backups and WAL. A change restarts the instances. Default: `zstd`."
+                                  enum:
+                                  - zstd
+                                  - lz4
+                                  - gzip
+                                  - bzip2
+                                  - none
+                                  nullable: true
+                                  type: string
                                 drill:
                                   description: |-
                                     Regular tests of the newest backup: a copy is restored, started, checked, and deleted. The database is not
@@ -1982,6 +2025,29 @@ spec:
                                       required:
                                       - name
                                       type: object
+                                    credentialsKeys:
+                                      description: Other names for the keys of `credentialsSecretRef`.
+                                      nullable: true
+                                      properties:
+                                        accessKeyId:
+                                          description: "Default: `AWS_ACCESS_KEY_ID`."
+                                          maxLength: 253
+                                          minLength: 1
+                                          nullable: true
+                                          type: string
+                                        secretAccessKey:
+                                          description: "Default: `AWS_SECRET_ACCESS_KEY`."
+                                          maxLength: 253
+                                          minLength: 1
+                                          nullable: true
+                                          type: string
+                                        sessionToken:
+                                          description: "Default: `AWS_SESSION_TOKEN`."
+                                          maxLength: 253
+                                          minLength: 1
+                                          nullable: true
+                                          type: string
+                                      type: object
                                     credentialsSecretRef:
                                       description: "Secret with keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. Default: the identity of the pod."
                                       nullable: true
@@ -2066,6 +2132,23 @@ spec:
                               - Gateway
                               nullable: true
                               type: string
+                            connectionSecret:
+                              description: Labels and annotations of the superuser's connection Secret.
+                              nullable: true
+                              properties:
+                                annotations:
+                                  additionalProperties:
+                                    type: string
+                                  description: Annotations, for example for a tool that copies Secrets to other namespaces.
+                                  maxProperties: 64
+                                  type: object
+                                labels:
+                                  additionalProperties:
+                                    type: string
+                                  description: Labels, in addition to the operator's own.
+                                  maxProperties: 64
+                                  type: object
+                              type: object
                             directAccess:
                               description: "Connections to PostgreSQL itself for a database with `connection: Gateway`: for dumps, replication and bulk loads."
                               nullable: true
@@ -2080,10 +2163,11 @@ spec:
                             durabilityPolicy:
                               description: |-
                                 Copies of a commit that are needed before it is acknowledged. Default: `AT_LEAST_2`. Cannot be changed once
-                                there is data.
+                                there is data. `AT_LEAST_1` is for exactly one instance, without failover.
                               enum:
                               - AT_LEAST_2
                               - MULTI_CELL_AT_LEAST_2
+                              - AT_LEAST_1
                               nullable: true
                               type: string
                             extensions:
@@ -2108,6 +2192,142 @@ spec:
                                     minLength: 1
                                     nullable: true
                                     type: string
+                                required:
+                                - name
+                                type: object
+                              maxItems: 50
+                              type: array
+                              x-kubernetes-list-map-keys:
+                              - name
+                              x-kubernetes-list-type: map
+                            furtherDatabases:
+                              description: |-
+                                Further databases on the same instances, which only direct clients reach. One that is removed from the list is not
+                                dropped, but its roles can no longer log in.
+                              items:
+                                description: A database that shares the PostgreSQL of another one.
+                                properties:
+                                  extensions:
+                                    description: Extensions that the operator creates and updates in this database.
+                                    items:
+                                      description: An extension of PostgreSQL in a database.
+                                      properties:
+                                        name:
+                                          description: Name of the extension. The PostgreSQL image must have it.
+                                          maxLength: 63
+                                          minLength: 1
+                                          type: string
+                                        schema:
+                                          description: "The schema in which it is created. Default: `public`, unless the extension needs another one."
+                                          maxLength: 63
+                                          minLength: 1
+                                          nullable: true
+                                          type: string
+                                        version:
+                                          description: "The version to create, or to update to. Default: that of the image, also after the image has changed."
+                                          maxLength: 63
+                                          minLength: 1
+                                          nullable: true
+                                          type: string
+                                      required:
+                                      - name
+                                      type: object
+                                    maxItems: 50
+                                    type: array
+                                    x-kubernetes-list-map-keys:
+                                    - name
+                                    x-kubernetes-list-type: map
+                                  name:
+                                    description: Name of the database in PostgreSQL.
+                                    maxLength: 63
+                                    type: string
+                                  roles:
+                                    description: Roles that can connect only to this database, each with a connection Secret.
+                                    items:
+                                      description: A role of PostgreSQL that can log in.
+                                      properties:
+                                        access:
+                                          description: "`owner` creates and changes tables, `readWrite` reads and writes them, and `readOnly` only reads them."
+                                          enum:
+                                          - owner
+                                          - readWrite
+                                          - readOnly
+                                          type: string
+                                        attributes:
+                                          description: Attributes of the role in PostgreSQL. The owners of a database share theirs.
+                                          items:
+                                            description: An attribute of a role.
+                                            enum:
+                                            - createdb
+                                            - replication
+                                            - bypassrls
+                                            type: string
+                                          maxItems: 3
+                                          type: array
+                                        connection:
+                                          description: "The server to which the connection Secret of this role leads. Default: that of the database."
+                                          enum:
+                                          - Direct
+                                          - Gateway
+                                          nullable: true
+                                          type: string
+                                        connectionLimit:
+                                          description: |-
+                                            Maximum number of connections to each PostgreSQL. Poolers share them among all clients of the role. Default:
+                                            unlimited.
+                                          format: int32
+                                          maximum: 10000.0
+                                          minimum: 1.0
+                                          nullable: true
+                                          type: integer
+                                        connectionSecret:
+                                          description: Labels and annotations of the connection Secret of this role.
+                                          nullable: true
+                                          properties:
+                                            annotations:
+                                              additionalProperties:
+                                                type: string
+                                              description: Annotations, for example for a tool that copies Secrets to other namespaces.
+                                              maxProperties: 64
+                                              type: object
+                                            labels:
+                                              additionalProperties:
+                                                type: string
+                                              description: Labels, in addition to the operator's own.
+                                              maxProperties: 64
+                                              type: object
+                                          type: object
+                                        name:
+                                          description: Name of the role, unique among the databases on the same instances.
+                                          maxLength: 63
+                                          type: string
+                                        passwordSecretRef:
+                                          description: "The password. Default: a random one, which only the connection Secret has."
+                                          nullable: true
+                                          properties:
+                                            key:
+                                              description: Key in the Secret's data.
+                                              maxLength: 253
+                                              minLength: 1
+                                              type: string
+                                            name:
+                                              description: Name of the Secret.
+                                              maxLength: 253
+                                              minLength: 1
+                                              type: string
+                                          required:
+                                          - key
+                                          - name
+                                          type: object
+                                      required:
+                                      - access
+                                      - name
+                                      type: object
+                                    maxItems: 10
+                                    type: array
+                                    x-kubernetes-list-map-keys:
+                                    - name
+                                    x-kubernetes-list-type: map
                                 required:
                                 - name
                                 type: object
@@ -2365,6 +2585,52 @@ spec:
                               - key
                               - name
                               type: object
+                            pgHba:
+                              description: |-
+                                Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
+                                password is enough. A change restarts the instances one at a time.
+                              items:
+                                description: A rule of `pg_hba.conf`.
+                                properties:
+                                  address:
+                                    description: "CIDR range of the clients. Default: all."
+                                    maxLength: 63
+                                    nullable: true
+                                    type: string
+                                  databases:
+                                    description: "Names of databases. Default: all, and physical replication."
+                                    items:
+                                      type: string
+                                    maxItems: 50
+                                    type: array
+                                  method:
+                                    description: "`scram-sha-256` asks for the password, and `reject` refuses the client."
+                                    enum:
+                                    - scram-sha-256
+                                    - reject
+                                    type: string
+                                  roles:
+                                    description: "Names of roles. Default: all."
+                                    items:
+                                      type: string
+                                    maxItems: 50
+                                    type: array
+                                  type:
+                                    description: |-
+                                      `host` matches direct clients, `hostssl` those with TLS, and `hostnossl` those without. Only `local` matches
+                                      clients of gateways.
+                                    enum:
+                                    - local
+                                    - host
+                                    - hostssl
+                                    - hostnossl
+                                    type: string
+                                required:
+                                - method
+                                - type
+                                type: object
+                              maxItems: 32
+                              type: array
                             pools:
                               description: |-
                                 The pools of each cell: the short form, for a database with a single shard. Set either this or
@@ -3955,6 +4221,29 @@ spec:
                                           required:
                                           - name
                                           type: object
+                                        credentialsKeys:
+                                          description: Other names for the keys of `credentialsSecretRef`.
+                                          nullable: true
+                                          properties:
+                                            accessKeyId:
+                                              description: "Default: `AWS_ACCESS_KEY_ID`."
+                                              maxLength: 253
+                                              minLength: 1
+                                              nullable: true
+                                              type: string
+                                            secretAccessKey:
+                                              description: "Default: `AWS_SECRET_ACCESS_KEY`."
+                                              maxLength: 253
+                                              minLength: 1
+                                              nullable: true
+                                              type: string
+                                            sessionToken:
+                                              description: "Default: `AWS_SESSION_TOKEN`."
+                                              maxLength: 253
+                                              minLength: 1
+                                              nullable: true
+                                              type: string
+                                          type: object
                                         credentialsSecretRef:
                                           description: "Secret with keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. Default: the identity of the pod."
                                           nullable: true
@@ -4041,6 +4330,17 @@ spec:
                                     - readWrite
                                     - readOnly
                                     type: string
+                                  attributes:
+                                    description: Attributes of the role in PostgreSQL. The owners of a database share theirs.
+                                    items:
+                                      description: An attribute of a role.
+                                      enum:
+                                      - createdb
+                                      - replication
+                                      - bypassrls
+                                      type: string
+                                    maxItems: 3
+                                    type: array
                                   connection:
                                     description: "The server to which the connection Secret of this role leads. Default: that of the database."
                                     enum:
@@ -4057,8 +4357,25 @@ spec:
                                     minimum: 1.0
                                     nullable: true
                                     type: integer
+                                  connectionSecret:
+                                    description: Labels and annotations of the connection Secret of this role.
+                                    nullable: true
+                                    properties:
+                                      annotations:
+                                        additionalProperties:
+                                          type: string
+                                        description: Annotations, for example for a tool that copies Secrets to other namespaces.
+                                        maxProperties: 64
+                                        type: object
+                                      labels:
+                                        additionalProperties:
+                                          type: string
+                                        description: Labels, in addition to the operator's own.
+                                        maxProperties: 64
+                                        type: object
+                                    type: object
                                   name:
-                                    description: Name of the role, an unquoted PostgreSQL identifier, unique in the database.
+                                    description: Name of the role, unique among the databases on the same instances.
                                     maxLength: 63
                                     type: string
                                   passwordSecretRef:
@@ -11757,6 +12074,16 @@ spec:
               backup:
                 description: Backups of this shard. Only the leading shard of a database uses the schedules.
                 properties:
+                  compression:
+                    description: "Compression of new backups and WAL. A change restarts the instances. Default: `zstd`."
+                    enum:
+                    - zstd
+                    - lz4
+                    - gzip
+                    - bzip2
+                    - none
+                    nullable: true
+                    type: string
                   drill:
                     description: |-
                       Regular tests of the newest backup: a copy is restored, started, checked, and deleted. The database is not
@@ -11863,6 +12190,29 @@ spec:
                         required:
                         - name
                         type: object
+                      credentialsKeys:
+                        description: Other names for the keys of `credentialsSecretRef`.
+                        nullable: true
+                        properties:
+                          accessKeyId:
+                            description: "Default: `AWS_ACCESS_KEY_ID`."
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          secretAccessKey:
+                            description: "Default: `AWS_SECRET_ACCESS_KEY`."
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          sessionToken:
+                            description: "Default: `AWS_SESSION_TOKEN`."
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            type: string
+                        type: object
                       credentialsSecretRef:
                         description: "Secret with keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. Default: the identity of the pod."
                         nullable: true
@@ -11953,6 +12303,23 @@ spec:
                 - Gateway
                 nullable: true
                 type: string
+              connectionSecret:
+                description: Labels and annotations of the superuser's connection Secret.
+                nullable: true
+                properties:
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: Annotations, for example for a tool that copies Secrets to other namespaces.
+                    maxProperties: 64
+                    type: object
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: Labels, in addition to the operator's own.
+                    maxProperties: 64
+                    type: object
+                type: object
               database:
                 description: Name of the database.
                 maxLength: 63
@@ -12029,6 +12396,17 @@ spec:
                           - readWrite
                           - readOnly
                           type: string
+                        attributes:
+                          description: Attributes of the role in PostgreSQL. The owners of a database share theirs.
+                          items:
+                            description: An attribute of a role.
+                            enum:
+                            - createdb
+                            - replication
+                            - bypassrls
+                            type: string
+                          maxItems: 3
+                          type: array
                         connection:
                           description: "The server to which the connection Secret of this role leads. Default: that of the database."
                           enum:
@@ -12045,8 +12423,25 @@ spec:
                           minimum: 1.0
                           nullable: true
                           type: integer
+                        connectionSecret:
+                          description: Labels and annotations of the connection Secret of this role.
+                          nullable: true
+                          properties:
+                            annotations:
+                              additionalProperties:
+                                type: string
+                              description: Annotations, for example for a tool that copies Secrets to other namespaces.
+                              maxProperties: 64
+                              type: object
+                            labels:
+                              additionalProperties:
+                                type: string
+                              description: Labels, in addition to the operator's own.
+                              maxProperties: 64
+                              type: object
+                          type: object
                         name:
-                          description: Name of the role, an unquoted PostgreSQL identifier, unique in the database.
+                          description: Name of the role, unique among the databases on the same instances.
                           maxLength: 63
                           type: string
                         passwordSecretRef:
@@ -12153,6 +12548,7 @@ spec:
                 enum:
                 - AT_LEAST_2
                 - MULTI_CELL_AT_LEAST_2
+                - AT_LEAST_1
                 type: string
               extensions:
                 description: Extensions that the operator creates and updates. One that is removed from the list is not dropped.
@@ -12191,6 +12587,142 @@ spec:
                 format: date-time
                 nullable: true
                 type: string
+              furtherDatabases:
+                description: |-
+                  Further databases on the same instances, which only direct clients reach. One that is removed from the list is not
+                  dropped, but its roles can no longer log in.
+                items:
+                  description: A database that shares the PostgreSQL of another one.
+                  properties:
+                    extensions:
+                      description: Extensions that the operator creates and updates in this database.
+                      items:
+                        description: An extension of PostgreSQL in a database.
+                        properties:
+                          name:
+                            description: Name of the extension. The PostgreSQL image must have it.
+                            maxLength: 63
+                            minLength: 1
+                            type: string
+                          schema:
+                            description: "The schema in which it is created. Default: `public`, unless the extension needs another one."
+                            maxLength: 63
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          version:
+                            description: "The version to create, or to update to. Default: that of the image, also after the image has changed."
+                            maxLength: 63
+                            minLength: 1
+                            nullable: true
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      maxItems: 50
+                      type: array
+                      x-kubernetes-list-map-keys:
+                      - name
+                      x-kubernetes-list-type: map
+                    name:
+                      description: Name of the database in PostgreSQL.
+                      maxLength: 63
+                      type: string
+                    roles:
+                      description: Roles that can connect only to this database, each with a connection Secret.
+                      items:
+                        description: A role of PostgreSQL that can log in.
+                        properties:
+                          access:
+                            description: "`owner` creates and changes tables, `readWrite` reads and writes them, and `readOnly` only reads them."
+                            enum:
+                            - owner
+                            - readWrite
+                            - readOnly
+                            type: string
+                          attributes:
+                            description: Attributes of the role in PostgreSQL. The owners of a database share theirs.
+                            items:
+                              description: An attribute of a role.
+                              enum:
+                              - createdb
+                              - replication
+                              - bypassrls
+                              type: string
+                            maxItems: 3
+                            type: array
+                          connection:
+                            description: "The server to which the connection Secret of this role leads. Default: that of the database."
+                            enum:
+                            - Direct
+                            - Gateway
+                            nullable: true
+                            type: string
+                          connectionLimit:
+                            description: |-
+                              Maximum number of connections to each PostgreSQL. Poolers share them among all clients of the role. Default:
+                              unlimited.
+                            format: int32
+                            maximum: 10000.0
+                            minimum: 1.0
+                            nullable: true
+                            type: integer
+                          connectionSecret:
+                            description: Labels and annotations of the connection Secret of this role.
+                            nullable: true
+                            properties:
+                              annotations:
+                                additionalProperties:
+                                  type: string
+                                description: Annotations, for example for a tool that copies Secrets to other namespaces.
+                                maxProperties: 64
+                                type: object
+                              labels:
+                                additionalProperties:
+                                  type: string
+                                description: Labels, in addition to the operator's own.
+                                maxProperties: 64
+                                type: object
+                            type: object
+                          name:
+                            description: Name of the role, unique among the databases on the same instances.
+                            maxLength: 63
+                            type: string
+                          passwordSecretRef:
+                            description: "The password. Default: a random one, which only the connection Secret has."
+                            nullable: true
+                            properties:
+                              key:
+                                description: Key in the Secret's data.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                            required:
+                            - key
+                            - name
+                            type: object
+                        required:
+                        - access
+                        - name
+                        type: object
+                      maxItems: 10
+                      type: array
+                      x-kubernetes-list-map-keys:
+                      - name
+                      x-kubernetes-list-type: map
+                  required:
+                  - name
+                  type: object
+                maxItems: 50
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               globalTopology:
                 description: The global topology.
                 properties:
@@ -12397,6 +12929,52 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              pgHba:
+                description: |-
+                  Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
+                  password is enough. A change restarts the instances one at a time.
+                items:
+                  description: A rule of `pg_hba.conf`.
+                  properties:
+                    address:
+                      description: "CIDR range of the clients. Default: all."
+                      maxLength: 63
+                      nullable: true
+                      type: string
+                    databases:
+                      description: "Names of databases. Default: all, and physical replication."
+                      items:
+                        type: string
+                      maxItems: 50
+                      type: array
+                    method:
+                      description: "`scram-sha-256` asks for the password, and `reject` refuses the client."
+                      enum:
+                      - scram-sha-256
+                      - reject
+                      type: string
+                    roles:
+                      description: "Names of roles. Default: all."
+                      items:
+                        type: string
+                      maxItems: 50
+                      type: array
+                    type:
+                      description: |-
+                        `host` matches direct clients, `hostssl` those with TLS, and `hostnossl` those without. Only `local` matches
+                        clients of gateways.
+                      enum:
+                      - local
+                      - host
+                      - hostssl
+                      - hostnossl
+                      type: string
+                  required:
+                  - method
+                  - type
+                  type: object
+                maxItems: 32
+                type: array
               pods:
                 description: Settings that all pods of the cluster share.
                 properties:
@@ -13490,6 +14068,29 @@ spec:
                             required:
                             - name
                             type: object
+                          credentialsKeys:
+                            description: Other names for the keys of `credentialsSecretRef`.
+                            nullable: true
+                            properties:
+                              accessKeyId:
+                                description: "Default: `AWS_ACCESS_KEY_ID`."
+                                maxLength: 253
+                                minLength: 1
+                                nullable: true
+                                type: string
+                              secretAccessKey:
+                                description: "Default: `AWS_SECRET_ACCESS_KEY`."
+                                maxLength: 253
+                                minLength: 1
+                                nullable: true
+                                type: string
+                              sessionToken:
+                                description: "Default: `AWS_SESSION_TOKEN`."
+                                maxLength: 253
+                                minLength: 1
+                                nullable: true
+                                type: string
+                            type: object
                           credentialsSecretRef:
                             description: "Secret with keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. Default: the identity of the pod."
                             nullable: true
@@ -13977,6 +14578,29 @@ spec:
                         required:
                         - name
                         type: object
+                      credentialsKeys:
+                        description: Other names for the keys of `credentialsSecretRef`.
+                        nullable: true
+                        properties:
+                          accessKeyId:
+                            description: "Default: `AWS_ACCESS_KEY_ID`."
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          secretAccessKey:
+                            description: "Default: `AWS_SECRET_ACCESS_KEY`."
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          sessionToken:
+                            description: "Default: `AWS_SESSION_TOKEN`."
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            type: string
+                        type: object
                       credentialsSecretRef:
                         description: "Secret with keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. Default: the identity of the pod."
                         nullable: true
@@ -14018,7 +14642,7 @@ spec:
                 description: Roles for applications and for the PostgreSQL exporter that can log in.
                 items:
                   type: string
-                maxItems: 101
+                maxItems: 1101
                 type: array
               rollout:
                 description: Progress of the current rollout. Absent if there is none.
