@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kube::runtime::reflector::ObjectRef;
 use multigres_crds::v1alpha1::{Extension, FurtherDatabase, MultiShard};
 use multigres_planner::extensions::{AVAILABLE, Available, Need, need};
 use multigres_planner::logins::further;
@@ -64,7 +65,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opti
         return last.trouble.clone();
     }
     let right = last.filter(|last| last.trouble.is_none() && state.now.since(last.all_at) < FURTHER_INTERVAL);
-    let mut check = Check { shard, cx, began: cx.clock.moment(), unanswered: None };
+    let mut check = Check { shard, cx, spent: Duration::ZERO, unanswered: None };
     let result = check.run(&of, right.is_some()).await;
     let all_at = right.map_or(state.now, |right| right.all_at);
     let checked = result.clone().ok().map(|trouble| CheckedExtensions { of, at: state.now, all_at, trouble });
@@ -81,7 +82,8 @@ fn is_guarded(primary: &Pod, pods: &[Pod], uses_role: impl Fn(&str) -> bool) -> 
 struct Check<'a> {
     shard: &'a MultiShard,
     cx: &'a Context,
-    began: Moment,
+    /// The time of its changes. Reads do not count, or each pass would read all databases for a single change.
+    spent: Duration,
     /// Why a change got no answer. Each further one would wait as long, and delay a failover.
     unanswered: Option<String>,
 }
@@ -155,10 +157,13 @@ impl Check<'_> {
         if self.unanswered.is_some() {
             return Ok(self.unanswered.clone());
         }
+        let began = self.cx.clock.moment();
         let failure = topology::execute(self.shard, self.cx, statements).await.err();
+        self.spent += self.cx.clock.moment().since(began);
         let unanswered = failure.as_ref().filter(|trouble| trouble.reason != Reason::RolesRefused);
         self.unanswered = unanswered.map(|trouble| trouble.message.clone());
-        if failure.is_none() && self.cx.clock.moment().since(self.began) > BUDGET {
+        if failure.is_none() && self.spent > BUDGET {
+            self.cx.stores.shards.waker.wake(ObjectRef::from_obj(self.shard));
             return Err(Trouble::passing(
                 Reason::DatabasePending,
                 "Databases or extensions are being created.",
