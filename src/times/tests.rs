@@ -48,7 +48,8 @@ fn the_times_of_a_shard_are_in_order() {
 
     let hook = after(include_str!("../build/pre_stop.rs"), "const HANDOVER_SECONDS: i64 = ");
     ascending("a terminating primary can hand over", &[HURRIED_CHECKPOINT + REJOINING, hook]);
-    ascending("its hook can end", &[hook * 2, in_pod("multipooler", "\"terminationGracePeriodSeconds\":")]);
+    let grace = after(include_str!("../build/pod.rs"), "const TERMINATION_GRACE_SECONDS: i64 = ");
+    ascending("its hook can end", &[hook * 2, grace]);
 
     let task = include_str!("../topology/backups/task.sh");
     let unpolled = after(task, "-mmin -") * 60;
