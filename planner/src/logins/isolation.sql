@@ -9,7 +9,7 @@ declare
       select member, pg_catalog.pg_get_userbyid(roleid)
       from pg_catalog.pg_auth_members join pg_catalog.pg_authid it on it.oid = member and not rolsuper
       where pg_catalog.shobj_description(member, 'pg_authid') ~ '^managed by multigres-operator'
-    ) memberships (id, name), pg_catalog.substring(name, '^multigres_(?:owner|read_write|read_only)(|_[0-9a-f]{16})$') ending
+    ) memberships (id, name), pg_catalog.substring(name, '^(?:multigres_owner|multigres_read_write|multigres_read_only)(|_[0-9a-f]{16})$') ending
     where ending is not null);
   mark constant pg_catalog.text := '9999-01-02 03:04:05+00';
   place record;

@@ -72,7 +72,7 @@ appoint() {
     sql <<'SQL'
 update multigres.current_rule
 set coordinator_term = coordinator_term + 1, leader_subterm = 0, leader_id = :'pooler', cohort_members = array[:'pooler'],
-    durability_required_count = 0, created_at = now();
+    durability_required_count = 0, created_at = pg_catalog.now();
 SQL
     trap - EXIT
     # This waits for the archiver.
