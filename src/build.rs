@@ -72,7 +72,7 @@ pub use render::{manifests, render};
 pub use server_log::LOG_VARIABLE;
 pub use topo_server::{etcd_settings, peers};
 pub use topology::ROOT_FLAG;
-pub use volume::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR};
+pub use volume::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR, data_claim_name};
 
 /// Default DNS domain of a Kubernetes cluster.
 pub const CLUSTER_DOMAIN: &str = "cluster.local";

@@ -18,6 +18,7 @@ use super::container::{
 use super::object::{headless_service, metadata, one_may_be_missing, selector, service, service_port};
 use super::pod::Pod;
 use super::ports::ETCD_METRICS;
+use super::volume::DATA;
 use super::{Build, Environment, Manifest, internal_tls, network_policy, volume};
 
 /// Environment variable, and key in the ConfigMap, with the maximum size of the database in bytes.
@@ -26,7 +27,6 @@ const QUOTA: &str = "ETCD_QUOTA_BACKEND_BYTES";
 const LARGEST_QUOTA: i128 = 8 << 30;
 const NANOS: i128 = 1_000_000_000;
 
-const DATA: &str = "data";
 const DATA_PATH: &str = "/var/lib/etcd";
 
 impl Build for TopoServer {

@@ -107,6 +107,11 @@ pub fn optional_program(name: &str, config_map: String, key: &str, program: &str
     Volume { name: name.to_owned(), config_map: Some(source), ..Volume::default() }
 }
 
+/// Name of the claim that a StatefulSet creates for the data of a pod.
+pub fn data_claim_name(pod: &str) -> String {
+    format!("{DATA}-{pod}")
+}
+
 /// An existing claim as a volume.
 pub fn claimed(name: &str, claim: String) -> Volume {
     let source = PersistentVolumeClaimVolumeSource { claim_name: claim, read_only: None };

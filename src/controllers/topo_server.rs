@@ -16,7 +16,7 @@ use multigres_planner::etcd::{Bootstrap, MemberAction, MemberChange, quorum};
 use self::observation::{EtcdObservation, MOST_MEMBERS, access, observe};
 use super::child::termination::terminates;
 use super::child::{Child, Context, ContextWith, Pass, Report, StatusParts, own_fields, topology};
-use crate::build::{self, Build};
+use crate::build::{self, Build, data_claim_name};
 use crate::client::evict;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
@@ -107,7 +107,7 @@ async fn delete_removed_volumes(
         cx.objects.labeled(server.namespace_str(), &resource.kind, &server.spec.labels().selector())
     {
         let is_of =
-            |ordinal| key.name == format!("data-{}", names::instance(server.spec.names().name(), ordinal));
+            |ordinal| key.name == data_claim_name(&names::instance(server.spec.names().name(), ordinal));
         if !claim.deleting && ordinals.clone().any(is_of) {
             cx.applier.delete_identified(&resource, &key, &claim.uid).await?;
         }

@@ -12,7 +12,7 @@ use multigres_planner::Reason;
 use multigres_webhooks::knowledge::lookup::Claim;
 
 use super::Trouble;
-use crate::build::DATA;
+use crate::build::data_claim_name;
 
 /// Longest text of Kubernetes that is quoted, in characters.
 const LONGEST_CAUSE: usize = 600;
@@ -159,7 +159,7 @@ fn unscheduled(pod: &Pod) -> Option<&str> {
 /// may be lost only if no node has another reason.
 fn scheduling_remedy(pod: &Pod, cause: &str) -> String {
     let is_about_volume = |reason: &str| VOLUME_ELSEWHERE.iter().any(|words| reason.contains(words));
-    let data = format!("{DATA}-{}", pod.name_any());
+    let data = data_claim_name(&pod.name_any());
     if cause.contains("were unschedulable") && shares_a_node(pod) {
         "All instances of the shard share a node, because only one can mount their backup volume. A drain of it waits until \
          you uncordon it, or delete the other instances' pods, which stops writes until all run again"

@@ -24,7 +24,7 @@ use serde_json::json;
 use super::Context;
 use crate::api_error;
 use crate::apply::patch_params;
-use crate::build::{DATA, Manifest};
+use crate::build::{DATA, Manifest, data_claim_name};
 use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
 
@@ -227,7 +227,7 @@ fn expected_claims(manifests: &[Manifest]) -> Vec<String> {
 
 /// The claim of the data volume of a pod of a shard.
 pub fn data_claim(shard: &MultiShard, cx: &Context, pod: &str) -> Option<(ObjectKey, Observed)> {
-    let name = format!("{DATA}-{pod}");
+    let name = data_claim_name(pod);
     of_shard(shard, cx).into_iter().find(|(key, _)| key.name == *name)
 }
 

@@ -10,6 +10,7 @@ use multigres_planner::Reason;
 use multigres_planner::etcd::{MemberAction, MemberChange, MemberPlan, MemberStep, PodState, quorum};
 
 use super::observation::EtcdObservation;
+use crate::build::data_claim_name;
 use crate::controllers::child::{Context, Report};
 use crate::controllers::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use crate::status::Trouble;
@@ -122,7 +123,7 @@ fn member_lost(server: &TopoServer, cx: &Context, seen: &EtcdObservation) -> Opt
 /// True if the claim of a pod is much younger than the oldest claim.
 fn is_younger(claims: &[(&str, Timestamp)], pod: &str) -> bool {
     let first = claims.iter().map(|(_, created)| *created).min();
-    let own = claims.iter().find(|(name, _)| name.strip_prefix("data-") == Some(pod));
+    let own = claims.iter().find(|(name, _)| *name == data_claim_name(pod));
     own.zip(first).is_some_and(|((_, own), first)| own.duration_since(first) > YOUNGER)
 }
 
