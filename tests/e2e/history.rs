@@ -7,10 +7,10 @@ use anyhow::Context;
 use testbed::history::{self, Anomaly, Outcome, Read, Write};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-use tokio_postgres::{Client, SimpleQueryMessage};
+use tokio_postgres::Client;
 
 use crate::cluster::PATIENCE;
-use crate::journal::{Gateway, in_words};
+use crate::journal::{Gateway, column, in_words};
 
 const PAUSE: Duration = Duration::from_millis(200);
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -178,14 +178,4 @@ async fn read(session: &Client, limit: Duration, record: &Mutex<Record>) -> bool
     let Ok(Ok(found)) = timeout(limit, column(session, &select)).await else { return false };
     lock(record).stale_reads += usize::from(found.is_empty());
     true
-}
-
-/// The first column of a statement's rows.
-async fn column(session: &Client, statement: &str) -> Result<Vec<String>, tokio_postgres::Error> {
-    let messages = session.simple_query(statement).await?;
-    let values = messages.iter().filter_map(|message| match message {
-        SimpleQueryMessage::Row(row) => row.get(0).map(str::to_owned),
-        _ => None,
-    });
-    Ok(values.collect())
 }

@@ -311,12 +311,8 @@ impl Gateway {
     async fn read(&self) -> anyhow::Result<BTreeSet<i64>> {
         let client = self.connect().await?;
         let select = format!("select number from {}", self.table);
-        let rows = timeout(READ_TIMEOUT, client.simple_query(&select)).await??;
-        let numbers = rows.iter().filter_map(|message| match message {
-            SimpleQueryMessage::Row(row) => row.get(0)?.parse().ok(),
-            _ => None,
-        });
-        Ok(numbers.collect())
+        let numbers = timeout(READ_TIMEOUT, column(&client, &select)).await??;
+        Ok(numbers.iter().filter_map(|number| number.parse().ok()).collect())
     }
 
     pub async fn connect(&self) -> anyhow::Result<Client> {
@@ -365,4 +361,14 @@ pub fn in_words(error: tokio_postgres::Error) -> anyhow::Error {
         }
         None => error.into(),
     }
+}
+
+/// The first column of a statement's rows.
+pub async fn column(session: &Client, statement: &str) -> Result<Vec<String>, tokio_postgres::Error> {
+    let messages = session.simple_query(statement).await?;
+    let values = messages.iter().filter_map(|message| match message {
+        SimpleQueryMessage::Row(row) => row.get(0).map(str::to_owned),
+        _ => None,
+    });
+    Ok(values.collect())
 }

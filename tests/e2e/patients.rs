@@ -8,10 +8,10 @@ use anyhow::{Context, ensure};
 use futures::future::try_join_all;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
-use tokio_postgres::{Client, SimpleQueryMessage};
+use tokio_postgres::Client;
 use tokio_util::sync::CancellationToken;
 
-use crate::journal::{Gateway, in_words};
+use crate::journal::{Gateway, column, in_words};
 use crate::report::Report;
 
 const PAUSE: Duration = Duration::from_millis(50);
@@ -54,12 +54,8 @@ impl Patients {
     pub async fn finish(mut self, report: &Report, what: &str) -> anyhow::Result<Duration> {
         self.stop.cancel();
         let all = try_join_all(std::mem::take(&mut self.writers)).await?;
-        let rows = self.gateway.connect().await?.simple_query("select id from patients").await?;
-        let kept = rows.iter().filter_map(|message| match message {
-            SimpleQueryMessage::Row(row) => row.get(0),
-            _ => None,
-        });
-        let kept: BTreeSet<&str> = kept.collect();
+        let session = self.gateway.connect().await?;
+        let kept: BTreeSet<String> = column(&session, "select id from patients").await?.into_iter().collect();
         let acknowledged: Vec<&String> = all.iter().flat_map(|writes| &writes.acknowledged).collect();
         let lost: Vec<_> = acknowledged.iter().filter(|id| !kept.contains(id.as_str())).collect();
         let errors: Vec<&String> = all.iter().flat_map(|writes| &writes.errors).collect();
