@@ -150,8 +150,8 @@ fn granted_in_namespaces(installation: &Installation) -> Vec<Value> {
     namespaced_rules().into_iter().chain(for_owners.into_iter().flatten()).collect()
 }
 
-/// Where OwnerReferencesPermissionEnforcement is on, a change of an object's owner needs the permission to delete it. The
-/// operator never deletes these kinds.
+/// Rules for changing an object's owner, which needs the permission to delete it where
+/// OwnerReferencesPermissionEnforcement is on. The operator never deletes these kinds.
 fn owner_rules() -> [Value; 3] {
     [("", "secrets"), ("apps", "deployments"), (GROUP, &ChildKind::MultiAdmin.plural())]
         .map(|(group, kind)| rule(group, &[kind], &["delete"]))

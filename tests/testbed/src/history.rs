@@ -16,11 +16,11 @@ pub struct Write {
     pub sent: Instant,
     /// When the client got the answer, or gave up.
     pub ended: Instant,
-    /// What the client knows.
+    /// The result, as far as the client knows it.
     pub outcome: Outcome,
 }
 
-/// What a client knows about a write.
+/// The result of a write, as far as its client knows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
     /// The primary with this name has committed it. A server has a new name after each promotion.

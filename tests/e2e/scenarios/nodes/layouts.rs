@@ -35,7 +35,7 @@ const BUCKET: (&str, &str) = (
 const WARNINGS: [&str; 3] = ["can stop with cell", "share a node", "no failover if"];
 const SURVIVES: Forecast = Forecast { warning: None, workers: WORKERS.len() };
 
-/// What is expected of a layout before any fault.
+/// Expectations of a layout before any fault.
 struct Forecast {
     /// Words of admission's warning that writes stop with a worker. None if there must be no such warning.
     warning: Option<&'static str>,
