@@ -10,6 +10,12 @@ label() {
     backups | sed -n "s/.*\"job_id\":\"$job\"//p" | tr , '\n' | sed -n 's/^"label":"\(.*\)"$/\1/p' | sed -n 1p
 }
 
+copy() {
+    # The archive of a busy primary can be minutes behind at the end.
+    pgbackrest --log-level-console=detail --archive-timeout=600 --exclude=postgresql.log --exclude=log/ \
+        --annotation=job_id="$job" "$@" backup >log
+}
+
 if [[ $creates == true ]]; then
     pgbackrest stanza-create
     for history in "$PGDATA"/pg_wal/*.history; do
@@ -19,9 +25,12 @@ fi
 name=$(label)
 if [[ -z $name ]]; then
     echo "$(du -sb --exclude=pg_wal "$PGDATA" 2>/dev/null | cut -f 1) $(date +%s)" >copying
-    # The archive of a busy primary can be minutes behind at the end.
-    pgbackrest --log-level-console=detail --archive-timeout=600 --exclude=postgresql.log --exclude=log/ \
-        --annotation=job_id="$job" "$@" backup >log
+    # A new primary shows its former timeline until its first checkpoint, which is error 58. The failed start forces one.
+    errors=$(copy "$@" 2>&1) || {
+        code=$?
+        ((code == 58)) || { echo "$errors" >&2 && exit "$code"; }
+        copy "$@"
+    }
     name=$(sed -n 's/.*new backup label = //p' log)
 fi
 # `verify` exits with 0 whatever it finds. It may report the backups that this one builds on apart.

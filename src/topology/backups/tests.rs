@@ -1,4 +1,4 @@
-//! Tests the script of surveys with replacements of the programs that it calls.
+//! Tests the scripts of surveys and backups with replacements of the programs that they call.
 
 use std::fs;
 use std::process::Command;
@@ -70,5 +70,28 @@ fn no_backup_counts_as_found_or_as_lost_if_a_program_fails() {
         let survey = survey(program, fault);
         assert!(matches!(survey.fault, Some(Fault::Unusable(_))), "{program}: {fault}: {survey:?}");
         assert_eq!((survey.ranges(true), survey.backups), (vec![], vec![]), "{program}: {fault}");
+    }
+}
+
+#[test]
+fn a_backup_is_repeated_only_for_the_first_checkpoint_of_a_primary() {
+    const PGBACKREST: &str = r#"case $* in
+        *backup) read -r code && echo "ERROR: $code" >&2 && exit "$code"; echo 'new backup label = 1F' ;;
+        *verify) echo 'backup: 1F, status: valid' ;;
+    esac; exit"#;
+    for (codes, errors) in [("58", ""), ("58 58", "ERROR: 58\n"), ("39", "ERROR: 39\n")] {
+        let directory = tempfile::tempdir().unwrap();
+        let input = format!("exec < <(printf '%s\\n' {codes})\n");
+        let script = [SETUP, &input, include_str!("prelude.sh"), include_str!("backup.sh")].concat();
+        let output = Command::new("bash")
+            .args(["-c", &script, "backup", "job", "false"])
+            .envs([("PROGRAM", "pgbackrest"), ("FAULT", PGBACKREST)])
+            .current_dir(&directory)
+            .output()
+            .unwrap();
+        assert_eq!(
+            (output.status.success(), str::from_utf8(&output.stderr).unwrap()),
+            (errors.is_empty(), errors)
+        );
     }
 }
