@@ -34,6 +34,15 @@ pub fn found(id: &str, new: &Value, old: Option<&Value>, lookup: &dyn Lookup) ->
     summaries(RuleSet::of([rule(id)]).of_cluster(&new, old.as_ref(), lookup))
 }
 
+/// The messages of a rule's errors in an update, as lines. The edits are those of [`update`].
+pub fn refusals(id: &str, before: &[Edit], edits: &[Edit]) -> String {
+    let old = edited(small(), before);
+    let (old, new) = (old.to_string(), edited(old, edits).to_string());
+    let (old, new) = (decode(&old), decode(&new));
+    let found = RuleSet::of([rule(id)]).of_cluster(&new, Some(&old), &Offline);
+    found.errors.into_iter().map(|finding| finding.located.cause.message).collect::<Vec<_>>().join("\n")
+}
+
 /// Like `found`, for a standalone child.
 pub fn found_in_child<T: ChildObject>(
     id: &str,

@@ -48,6 +48,7 @@ impl Images<'_> {
             |programs: &str| format!("{} lacks {programs}: set databases.images.pgctld", quote(image));
         let is_stock = is_brought || reference.is_stock_postgres();
         let postgres = Reference::split(self.postgres);
+        let lacks_locale = !adds_locale && postgres.tag().is_some_and(|tag| tag.contains("-minimal"));
         let problem = if is_stock && PostgresImage::named(self.postgres).is_not_debian() {
             Some(format!(
                 "{} is not based on Debian: pods will not start; use one that is",
@@ -57,14 +58,10 @@ impl Images<'_> {
             Some(lacks("pgctld and pgBackRest"))
         } else if is_brought && reference.is_copy_of("multigres") {
             Some(lacks("pgctld"))
-        } else if postgres.is_cloudnative()
-            && !adds_locale
-            && postgres.tag().is_some_and(|tag| tag.contains("-minimal"))
-        {
-            Some("type minimal of CloudNativePG lacks locale en_US.UTF-8: use type standard".to_owned())
-        } else if postgres.is_cloudnative() && !adds_user {
+        } else if postgres.is_cloudnative() && (lacks_locale || !adds_user) {
+            let missing = if lacks_locale { "locale en_US.UTF-8" } else { "user 999" };
             Some(format!(
-                "of CloudNativePG lacks user 999: set workloadRevision to {}",
+                "of CloudNativePG lacks {missing}: set workloadRevision to {}",
                 Feature::AnyUser.since()
             ))
         } else {
@@ -126,8 +123,7 @@ mod tests {
             edits
         };
         let user = "image of CloudNativePG lacks user 999: set workloadRevision to 7 (\"short\")";
-        let locale =
-            "image type minimal of CloudNativePG lacks locale en_US.UTF-8: use type standard (\"short\")";
+        let locale = "image of CloudNativePG lacks locale en_US.UTF-8: set workloadRevision to 7 (\"short\")";
         create(
             "W26",
             &[

@@ -1,8 +1,12 @@
 //! Rules for the user's entries of `pg_hba.conf`.
 
+use std::net::IpAddr;
+
 use multigres_crds::range::Range;
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{HbaMethod, HbaRule, HbaType};
+use multigres_crds::v1alpha1::{
+    DatabaseRole, DatabaseTemplate, HbaMethod, HbaRule, HbaType, RoleAccess, RoleAttribute,
+};
 
 use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
@@ -73,6 +77,14 @@ fn check(list: &Path<'_>, rules: &[HbaRule], revision: Option<i32>, report: &mut
                 address,
                 "cannot match, because gateways hide the address of a client; remove it",
             );
+        } else if let Ok(host) = address.parse::<IpAddr>() {
+            let host = host.to_canonical();
+            let bits = if host.is_ipv4() { 32 } else { 128 };
+            refuse(
+                "address",
+                address,
+                &format!("is not a CIDR range; write {host}/{bits} for this address alone"),
+            );
         } else if let Err(problem) = Range::parse(address) {
             refuse("address", address, problem);
         } else if let Some(range) = Range::corrected(address) {
@@ -82,34 +94,96 @@ fn check(list: &Path<'_>, rules: &[HbaRule], revision: Option<i32>, report: &mut
 }
 
 rule!(
-    /// Each role of the main database can also log in at a gateway, where only the rules of `pgHba` with the type `local` apply.
-    L08 = cluster: open_gateways
+    /// Roles get the access that the spec suggests. `pgHba` names listed roles and databases, admits some role, and covers gateways, where only the type `local` applies. If one owner has `bypassrls`, all have it.
+    L08 = cluster: unintended_access
 );
 
-fn open_gateways(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    for template in cx.new.databases.iter().map(|database| database.template) {
-        let covers = |names: &[String], name: &String| names.is_empty() || names.contains(name);
-        let open = template.spec.roles.iter().find(|role| {
-            let all = template.spec.pg_hba.iter();
-            let mut own =
-                all.filter(|rule| covers(&rule.databases, &template.name) && covers(&rule.roles, &role.name));
-            own.clone().any(|rule| rule.method == HbaMethod::Reject)
-                && own.all(|rule| rule.type_ != HbaType::Local)
-        });
-        if let Some(role) = open {
-            report.warn(format!(
-                "role {} gets around pgHba at a gateway; add a rule with type: local",
-                quote(&role.name)
-            ));
+fn unintended_access(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    cx.new.each_database(|path, database| {
+        if !cx.new.knows(&path.field("spec")) {
+            return;
         }
-    }
+        let template = database.template;
+        let of_rules = [unlisted_name(template), open_gateway(template), lockout(template)];
+        let of_owners = databases(template).map(|(_, roles)| shared_bypass(roles));
+        for warning in of_rules.into_iter().chain(of_owners).flatten() {
+            report.warn(warning);
+        }
+    });
+}
+
+/// The main database and the further ones, each with its roles.
+fn databases(template: &DatabaseTemplate) -> impl Iterator<Item = (&str, &[DatabaseRole])> {
+    let further = template.spec.further_databases.iter().map(|it| (it.name.as_str(), it.roles.as_slice()));
+    std::iter::once((template.name.as_str(), template.spec.roles.as_slice())).chain(further)
+}
+
+fn applies(rule: &HbaRule, database: &str, role: &str) -> bool {
+    let covers = |names: &[String], name: &str| names.is_empty() || names.iter().any(|it| it == name);
+    covers(&rule.databases, database) && covers(&rule.roles, role)
+}
+
+fn unlisted_name(template: &DatabaseTemplate) -> Option<String> {
+    let (kind, name) = template.spec.pg_hba.iter().find_map(|rule| {
+        let role = rule.roles.iter().find(|name| template.spec.all_roles().all(|it| it.name != **name));
+        let database = rule.databases.iter().find(|name| {
+            name.as_str() != "postgres" && databases(template).all(|(it, _)| it != name.as_str())
+        });
+        role.map(|name| ("role", name)).or(database.map(|name| ("database", name)))
+    })?;
+    Some(format!("pgHba names the unlisted {kind} {}; check its spelling", quote(name)))
+}
+
+fn open_gateway(template: &DatabaseTemplate) -> Option<String> {
+    let role = template.spec.roles.iter().find(|role| {
+        let mut own = template.spec.pg_hba.iter().filter(|rule| applies(rule, &template.name, &role.name));
+        own.clone().any(|rule| rule.method == HbaMethod::Reject)
+            && own.all(|rule| rule.type_ != HbaType::Local)
+    })?;
+    Some(format!("role {} gets around pgHba at a gateway; add a rule with type: local", quote(&role.name)))
+}
+
+fn lockout(template: &DatabaseTemplate) -> Option<String> {
+    let is_locked = template.spec.all_roles().next().is_some()
+        && databases(template)
+            .all(|(name, roles)| roles.iter().all(|role| is_rejected(template, name, &role.name)));
+    is_locked
+        .then(|| format!("pgHba rejects all roles of {} everywhere; admit some first", quote(&template.name)))
+}
+
+/// True if the rules leave a role no way into its database. Gateways serve only the main one.
+fn is_rejected(template: &DatabaseTemplate, database: &str, role: &str) -> bool {
+    let rejects = |types: &[HbaType], everywhere: &str| {
+        let decisive = template.spec.pg_hba.iter().find(|rule| {
+            types.contains(&rule.type_)
+                && applies(rule, database, role)
+                && (rule.method == HbaMethod::Password
+                    || rule.address.as_deref().is_none_or(|range| range == everywhere))
+        });
+        decisive.is_some_and(|rule| rule.method == HbaMethod::Reject)
+    };
+    ["0.0.0.0/0", "::/0"].into_iter().all(|everywhere| {
+        rejects(&[HbaType::Host, HbaType::HostSsl], everywhere)
+            && rejects(&[HbaType::Host, HbaType::HostNoSsl], everywhere)
+            && (database != template.name || rejects(&[HbaType::Local], everywhere))
+    })
+}
+
+fn shared_bypass(roles: &[DatabaseRole]) -> Option<String> {
+    let owner = |has_it: bool| {
+        roles.iter().find(|role| {
+            role.access == RoleAccess::Owner && role.attributes.contains(&RoleAttribute::BypassRls) == has_it
+        })
+    };
+    let other = owner(true).and(owner(false))?;
+    Some(format!("owner {} gets bypassrls from another owner; set it on all or none", quote(&other.name)))
 }
 
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
-    use crate::engine::testing::create;
+    use crate::engine::testing::{create, refusals};
     use crate::testing::{SHORT, edit};
 
     #[test]
@@ -140,5 +214,52 @@ mod tests {
                 &[(edits, &[&format!("Invalid spec.databases.templates[0].spec.pgHba[0].{wrong}")])],
             );
         }
+    }
+
+    #[test]
+    fn a_single_address_is_not_widened() {
+        for (address, range) in [("10.0.0.1", "10.0.0.1/32"), ("fd00::1", "fd00::1/128")] {
+            let rules = json!([{"type": "host", "address": address, "method": "reject"}]);
+            let said = refusals("L07", &[], &[edit(SHORT, "/spec/pgHba", rules)]);
+            assert!(said.contains(range), "{said}");
+        }
+    }
+
+    #[test]
+    fn unintended_access_causes_a_warning() {
+        let web = json!({"name": "web", "access": "owner"});
+        let rules = |rules| vec![edit(SHORT, "/spec/roles", json!([web])), edit(SHORT, "/spec/pgHba", rules)];
+        let [host, local] = ["host", "local"].map(|type_| json!({"type": type_, "method": "reject"}));
+        let admit = |role: &str, database: &str| json!({"type": "hostssl", "roles": [role], "databases": [database], "method": "scram-sha-256"});
+        let bypass = |access: &str| {
+            let roles = json!([web, {"name": "a", "access": access, "attributes": ["bypassrls"]}]);
+            vec![edit(SHORT, "/spec/roles", roles)]
+        };
+        let locked = "pgHba rejects all roles of \"short\" everywhere; admit some first";
+        create(
+            "L08",
+            &[
+                (rules(json!([admit("web", "short"), host, local])), &[]),
+                (rules(json!([host, local, admit("web", "short")])), &[locked]),
+                (rules(json!([{"type": "host", "address": "10.0.0.0/8", "method": "reject"}, local])), &[]),
+                (
+                    rules(json!([host])),
+                    &["role \"web\" gets around pgHba at a gateway; add a rule with type: local"],
+                ),
+                (
+                    rules(json!([admit("www", "short")])),
+                    &["pgHba names the unlisted role \"www\"; check its spelling"],
+                ),
+                (
+                    rules(json!([admit("web", "no")])),
+                    &["pgHba names the unlisted database \"no\"; check its spelling"],
+                ),
+                (bypass("readOnly"), &[]),
+                (
+                    bypass("owner"),
+                    &["owner \"web\" gets bypassrls from another owner; set it on all or none"],
+                ),
+            ],
+        );
     }
 }

@@ -14,6 +14,7 @@ use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::{CELLS, Database};
 use crate::knowledge::lookup::Known;
 use crate::report::{Reason, quote};
+use crate::rules::single_instances::cannot_become;
 use crate::rules::text::{alternatives, count, suggestion};
 
 /// Maximum number of pools in the schema of a MultiShard.
@@ -169,7 +170,8 @@ fn enough_instances(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             let eligible = || group.pools.iter().filter(|pool| pool.type_ == PoolType::Replica);
             let Some(first) = eligible().next().or(group.pools.first()) else { continue };
             let instances = eligible().map(|pool| (pool.cell, pool.fields.replicas()));
-            if let Some((field, found, message)) = shortage(policy, instances) {
+            let is_fixed = || cannot_become(cx, &database.template.name, true);
+            if let Some((field, found, message)) = shortage(policy, instances, is_fixed) {
                 let pool =
                     if field == "cell" { database.entry_path(first) } else { database.pool_path(first) };
                 report.error(pool.field(field), Reason::Invalid, found, message);
@@ -203,16 +205,17 @@ fn enough_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
         return;
     }
     let instances = eligible().map(|(_, pool)| (pool.cell.as_str(), pool.replicas));
-    if let Some((field, found, message)) = shortage(spec.durability_policy, instances) {
+    if let Some((field, found, message)) = shortage(spec.durability_policy, instances, || cx.old.is_some()) {
         report.error(&list.item(index, &first.name).field(field), Reason::Invalid, found, message);
     }
 }
 
 /// The shortage of instances for a durability policy: the responsible field, its value, and the message. `pools` has
-/// the cell and the number of primary-eligible instances of each pool.
+/// the cell and the number of primary-eligible instances of each pool. `is_fixed` tells if the policy must stay.
 fn shortage<'p>(
     policy: DurabilityPolicy,
     pools: impl Iterator<Item = (&'p str, i32)>,
+    is_fixed: impl Fn() -> bool,
 ) -> Option<(&'static str, String, String)> {
     let name = policy.as_str();
     let (mut pool_count, mut instances, mut first_cell, mut in_one_cell) = (0, 0_i32, None, true);
@@ -230,8 +233,11 @@ fn shortage<'p>(
         );
         Some(("type", "none".to_owned(), message))
     } else if instances < policy.copies() {
-        let other =
-            if instances == 1 { "set durabilityPolicy to AT_LEAST_1" } else { "add a pool of type replica" };
+        let other = match instances {
+            1 if is_fixed() => "restore the database to a new one with AT_LEAST_1",
+            1 => "set durabilityPolicy to AT_LEAST_1",
+            _ => "add a pool of type replica",
+        };
         let message = format!(
             "{} can become primary in this shard, and {name} needs {}; raise replicas, or {other}",
             count(instances, "instance"),

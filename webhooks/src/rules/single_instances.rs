@@ -9,6 +9,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::View;
 use crate::report::Reason;
+use crate::rules::corrections::may_correct_database;
 use crate::rules::pools::is_known;
 
 const POLICY: &str = "spec.durabilityPolicy";
@@ -50,6 +51,13 @@ fn check(path: &Path<'_>, instances: i32, revision: Option<i32>, report: &mut Re
     }
 }
 
+/// True if U11 keeps a database from becoming a single instance, or, without `single`, from getting standbys.
+pub(super) fn cannot_become(cx: &ClusterContext<'_>, database: &str, single: bool) -> bool {
+    let mut before = cx.old.iter().flat_map(|old| &old.databases);
+    before.any(|old| old.template.name == database && is_single(&old.template.spec) != single)
+        && !may_correct_database(cx, database)
+}
+
 /// True if a cluster has a database with standbys.
 pub(super) fn holds_elections(view: &View<'_>) -> bool {
     view.databases.iter().any(|database| !is_single(&database.template.spec))
@@ -64,7 +72,7 @@ pub(super) fn has_only_singles(view: &View<'_>) -> bool {
 mod tests {
     use serde_json::{Value, json};
 
-    use crate::engine::testing::{create, update};
+    use crate::engine::testing::{create, refusals, update};
     use crate::testing::{Edit, FULL, SHORT, edit, small};
 
     fn pool(field: &str, value: Value) -> Edit {
@@ -127,5 +135,22 @@ mod tests {
         let needed =
             "orchestrator.spec.replicas is 0: databases get no primary without an orchestrator; use 1";
         update("W24", &[(alone(0), vec![standbys], &[needed])]);
+    }
+
+    #[test]
+    fn no_advice_leads_to_another_refusal() {
+        let class = || vec![pool("0/dataVolumeClaimTemplate/storageClassName", json!("other"))];
+        let policy = || vec![edit(FULL, "/spec/durabilityPolicy", json!(null))];
+        let shrink = vec![pool("0/replicas", json!(1)), pool("1/replicas", json!(0))];
+        for (id, before, edits, advice) in [
+            ("U06", vec![], class(), "add a pool"),
+            ("U06", single(), class(), "restore the database"),
+            ("C12", vec![], shrink, "restore the database"),
+            ("C12", single(), policy(), "set durabilityPolicy"),
+        ] {
+            let said = refusals(id, &before, &edits);
+            assert!(said.contains(advice), "{id}: {said}");
+        }
+        update("U06", &[(single(), policy(), &[])]);
     }
 }

@@ -1,5 +1,6 @@
 //! Rules for volume claims and their changes.
 
+mod classes;
 #[cfg(test)]
 mod tests;
 
@@ -16,6 +17,7 @@ use multigres_crds::resolve::{
 };
 use multigres_crds::v1alpha1::{AccessMode, Backup, ShortPool, StringMap, VolumeClaimTemplate};
 
+use self::classes::{class_and_modes, class_and_modes_of_child};
 use crate::document::path::{FieldPath, Path};
 use crate::engine::child::{ChildSpec, ChildView};
 use crate::engine::findings::Reporter;
@@ -147,54 +149,6 @@ rule!(
     U06 = cluster: class_and_modes, child: class_and_modes_of_child
 );
 
-fn class_and_modes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    each_kept_volume(cx, |kept| check_class_and_modes(kept, report));
-}
-
-fn class_and_modes_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    each_kept_volume_of_child(cx, |kept| check_class_and_modes(kept, report));
-}
-
-fn check_class_and_modes(kept: &KeptVolume<'_>, report: &mut Reporter<'_>) {
-    let KeptVolume { new, old, path, .. } = kept;
-    let (new_class, old_class) = (&new.claim.storage_class_name, &old.claim.storage_class_name);
-    // The operator replaces claims that are not bound, but does not know which class is the default.
-    let has_class =
-        |claim: &Claim| claim.storage_class == *new_class || (!claim.bound && new_class.is_some());
-    if new_class != old_class && !kept.all_claims(has_class) {
-        let name = |class: &Option<String>| match class.as_deref() {
-            None => "the default class".to_owned(),
-            Some("") => "no class".to_owned(),
-            Some(class) => quote(class),
-        };
-        let remedy = if kept.all_claims(|claim| !claim.bound) { "name the class" } else { new.other_way() };
-        let message = format!(
-            "the class of an existing volume cannot change from {} to {}; {remedy} instead",
-            name(old_class),
-            name(new_class)
-        );
-        report.error(path().field("storageClassName"), Reason::Forbidden, name(new_class), message);
-    }
-    let (new_modes, old_modes) = (sorted(&new.claim.access_modes), sorted(&old.claim.access_modes));
-    let has_modes = |claim: &Claim| !claim.bound || sorted(&claim.access_modes) == new_modes;
-    if new_modes != old_modes && !new_modes.is_empty() && !kept.all_claims(has_modes) {
-        let message = format!(
-            "the access modes of an existing volume cannot change from {} to {}; {} instead",
-            old_modes.join(", "),
-            new_modes.join(", "),
-            new.other_way()
-        );
-        report.error(path().field("accessModes"), Reason::Forbidden, new_modes.join(" "), message);
-    }
-}
-
-fn sorted(modes: &[AccessMode]) -> Vec<&'static str> {
-    let mut names: Vec<&str> = modes.iter().map(|mode| mode.as_str()).collect();
-    names.sort_unstable();
-    names.dedup();
-    names
-}
-
 /// A volume that exists both before and after an update.
 pub(super) struct KeptVolume<'v> {
     pub new: Volume<'v>,
@@ -311,8 +265,9 @@ impl<'v> Volume<'v> {
     }
 
     /// The way to other volumes, if these cannot change.
-    fn other_way(&self) -> &'static str {
+    fn other_way(&self, is_single: bool) -> &'static str {
         match self.identity {
+            VolumeIdentity::Pool { .. } if is_single => "restore the database to a new one",
             VolumeIdentity::Pool { .. } => "add a pool with such volumes",
             VolumeIdentity::Backup { .. } => "move the backups to a bucket",
             VolumeIdentity::Etcd { .. } => "keep the former value",

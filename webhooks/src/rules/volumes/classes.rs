@@ -1,0 +1,70 @@
+//! Refuses changes of the class and the access modes of volumes.
+
+use multigres_crds::resolve::is_single;
+use multigres_crds::v1alpha1::AccessMode;
+
+use super::{KeptVolume, each_kept_volume, each_kept_volume_of_child};
+use crate::engine::child::ChildSpec;
+use crate::engine::findings::Reporter;
+use crate::engine::rule::{ChildContext, ClusterContext};
+use crate::knowledge::lookup::Claim;
+use crate::report::{Reason, quote};
+use crate::rules::single_instances::cannot_become;
+
+pub(super) fn class_and_modes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    each_kept_volume(cx, |kept| {
+        let name = kept.new.database().unwrap_or_default();
+        let single =
+            cx.new.databases.iter().any(|it| is_single(&it.template.spec) && it.template.name == name);
+        // The default backup volume follows the policy, whose change U11 refuses.
+        if !(kept.new.is_for_backups() && cannot_become(cx, name, single)) {
+            check_class_and_modes(kept, single, report);
+        }
+    });
+}
+
+pub(super) fn class_and_modes_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
+    let single = matches!(cx.new.spec, ChildSpec::MultiShard(spec) if spec.durability_policy.is_single());
+    each_kept_volume_of_child(cx, |kept| check_class_and_modes(kept, single, report));
+}
+
+fn check_class_and_modes(kept: &KeptVolume<'_>, single: bool, report: &mut Reporter<'_>) {
+    let KeptVolume { new, old, path, .. } = kept;
+    let (new_class, old_class) = (&new.claim.storage_class_name, &old.claim.storage_class_name);
+    // The operator replaces claims that are not bound, but does not know which class is the default.
+    let has_class =
+        |claim: &Claim| claim.storage_class == *new_class || (!claim.bound && new_class.is_some());
+    if new_class != old_class && !kept.all_claims(has_class) {
+        let name = |class: &Option<String>| match class.as_deref() {
+            None => "the default class".to_owned(),
+            Some("") => "no class".to_owned(),
+            Some(class) => quote(class),
+        };
+        let remedy =
+            if kept.all_claims(|claim| !claim.bound) { "name the class" } else { new.other_way(single) };
+        let message = format!(
+            "the class of an existing volume cannot change from {} to {}; {remedy} instead",
+            name(old_class),
+            name(new_class)
+        );
+        report.error(path().field("storageClassName"), Reason::Forbidden, name(new_class), message);
+    }
+    let (new_modes, old_modes) = (sorted(&new.claim.access_modes), sorted(&old.claim.access_modes));
+    let has_modes = |claim: &Claim| !claim.bound || sorted(&claim.access_modes) == new_modes;
+    if new_modes != old_modes && !new_modes.is_empty() && !kept.all_claims(has_modes) {
+        let message = format!(
+            "the access modes of an existing volume cannot change from {} to {}; {} instead",
+            old_modes.join(", "),
+            new_modes.join(", "),
+            new.other_way(single)
+        );
+        report.error(path().field("accessModes"), Reason::Forbidden, new_modes.join(" "), message);
+    }
+}
+
+fn sorted(modes: &[AccessMode]) -> Vec<&'static str> {
+    let mut names: Vec<&str> = modes.iter().map(|mode| mode.as_str()).collect();
+    names.sort_unstable();
+    names.dedup();
+    names
+}
