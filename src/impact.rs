@@ -241,8 +241,15 @@ fn parameters(before: &Children, after: &Children) -> BTreeMap<ShardName, String
     for shard in &after.shards {
         let name = ShardName::of(&shard.spec);
         let Some(old) = old_specs.get(&name) else { continue };
-        let rules = (old.pg_hba != shard.spec.pg_hba).then(|| "pgHba".to_owned());
-        if let Some(change) = parameter_change(&old.parameters, &shard.spec.parameters).or(rules) {
+        let [was, is] =
+            [&old.backup, &shard.spec.backup].map(|backup| backup.s3.as_ref().map(|s3| &s3.credentials_keys));
+        let settings = [
+            ("pgHba", old.pg_hba != shard.spec.pg_hba),
+            ("compression", old.backup.compression != shard.spec.backup.compression),
+            ("credentialsKeys", was.zip(is).is_some_and(|(was, is)| was != is)),
+        ];
+        let setting = settings.into_iter().find(|(_, differs)| *differs).map(|(field, _)| field.to_owned());
+        if let Some(change) = parameter_change(&old.parameters, &shard.spec.parameters).or(setting) {
             changes.insert(name, change);
         }
     }

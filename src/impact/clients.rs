@@ -163,21 +163,25 @@ fn services(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
 /// Roles of a database that can do less than before.
 fn roles(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
     let limit = |role: &DatabaseRole| role.connection_limit.unwrap_or(i32::MAX);
-    let mut changes: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    let mut changes: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for was in old.all_roles() {
+        let [from, to] =
+            [old, new].map(|shard| shard.further_database_of(&was.name).unwrap_or(&shard.database));
         let change = match new.all_roles().find(|role| role.name == was.name) {
-            None => "no more logins",
-            Some(_) if old.further_database_of(&was.name) != new.further_database_of(&was.name) => {
-                "another database"
+            None => "no more logins".to_owned(),
+            Some(_) if from != to => format!("sessions end and database {to:?} replaces {from:?}"),
+            Some(is) if was.attributes.iter().any(|one| !is.attributes.contains(one)) => {
+                let lost = was.attributes.iter().filter(|&one| !is.attributes.contains(one));
+                let lost: Vec<String> = lost.map(|one| serde_json::json!(one).to_string()).collect();
+                format!("sessions end and no more {}", lost.join(", "))
             }
-            Some(is) if was.attributes.iter().any(|one| !is.attributes.contains(one)) => "fewer attributes",
-            Some(is) if is_lower(was.access, is.access) => "fewer rights",
-            Some(is) if limit(is) < limit(was) => "fewer connections",
+            Some(is) if is_lower(was.access, is.access) => "fewer rights".to_owned(),
+            Some(is) if limit(is) < limit(was) => "fewer connections".to_owned(),
             Some(_) => continue,
         };
         changes.entry(change).or_default().push(format!("{:?}", was.name));
     }
-    let line = |(change, names): (&str, Vec<String>)| {
+    let line = |(change, names): (String, Vec<String>)| {
         format!("database {:?}: {change} for {}", new.database, names.join(", "))
     };
     changes.into_iter().map(line).collect()
@@ -225,8 +229,8 @@ mod tests {
         };
         for (new, loss) in [
             (with("wiki", "other", &[]), "no more logins"),
-            (with("other", "web", &[]), "another database"),
-            (with("wiki", "web", &[]), "fewer attributes"),
+            (with("other", "web", &[]), "sessions end and database \"other\" replaces \"wiki\""),
+            (with("wiki", "web", &[]), "sessions end and no more \"createdb\""),
         ] {
             let told = between("/databases/templates/0/spec", [with("wiki", "web", &["createdb"]), new]);
             assert_eq!(told, [format!("database \"db\": {loss} for \"web\"")]);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use multigres_crds::resolve::Children;
-use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
+use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, RoleAccess};
 use multigres_webhooks::report::{quote, shorten};
 
 use super::{Consequence, Disruption};
@@ -28,6 +28,16 @@ pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
                 CUTOVER.to_owned(),
             );
         }
+        if old.is_none()
+            && new.import_from.is_none()
+            && new.restore_from.is_none()
+            && before.iter().flat_map(|it| &it.spec.further_databases).any(|it| it.name == new.database)
+        {
+            tell(
+                Disruption::Extended,
+                "starts empty; copy the further database of this name with pg_dump".to_owned(),
+            );
+        }
         let Some(old) = old else { continue };
         if let Some(change) = lower_retention(old, new) {
             tell(Disruption::GivenUp, format!("older backups are deleted within minutes ({change})"));
@@ -35,8 +45,25 @@ pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
         if new.replace_lost_instances && !old.replace_lost_instances {
             tell(Disruption::GivenUp, "the volumes of lost instances are replaced from now on".to_owned());
         }
+        for text in new_attributes(old, new) {
+            tell(Disruption::Extended, text);
+        }
         for (kind, text) in further_databases(old, new).into_iter().chain(extensions(old, new)) {
             tell(kind, text);
+        }
+    }
+    lines
+}
+
+/// The attributes that roles gain.
+fn new_attributes(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
+    let mut lines = Vec::new();
+    for role in new.all_roles() {
+        let others = if role.access == RoleAccess::Owner { ", shared by all owners" } else { "" };
+        for one in &role.attributes {
+            if !old.all_roles().any(|was| was.name == role.name && was.attributes.contains(one)) {
+                lines.push(format!("role {} gets {}{others}", quote(&role.name), serde_json::json!(one)));
+            }
         }
     }
     lines
