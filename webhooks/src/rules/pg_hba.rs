@@ -118,9 +118,9 @@ fn databases(template: &DatabaseTemplate) -> impl Iterator<Item = (&str, &[Datab
     std::iter::once((template.name.as_str(), template.spec.roles.as_slice())).chain(further)
 }
 
-fn applies(rule: &HbaRule, database: &str, role: &str) -> bool {
+fn applies(rule: &HbaRule, database: &str, user: &str) -> bool {
     let covers = |names: &[String], name: &str| names.is_empty() || names.iter().any(|it| it == name);
-    covers(&rule.databases, database) && covers(&rule.roles, role)
+    covers(&rule.databases, database) && covers(&rule.roles, user)
 }
 
 fn unlisted_name(template: &DatabaseTemplate) -> Option<String> {
@@ -232,8 +232,8 @@ mod tests {
         let [host, local] = ["host", "local"].map(|type_| json!({"type": type_, "method": "reject"}));
         let admit = |role: &str, database: &str| json!({"type": "hostssl", "roles": [role], "databases": [database], "method": "scram-sha-256"});
         let bypass = |access: &str| {
-            let roles = json!([web, {"name": "a", "access": access, "attributes": ["bypassrls"]}]);
-            vec![edit(SHORT, "/spec/roles", roles)]
+            let both = json!([web, {"name": "a", "access": access, "attributes": ["bypassrls"]}]);
+            vec![edit(SHORT, "/spec/roles", both)]
         };
         let locked = "pgHba rejects all roles of \"short\" everywhere; admit some first";
         create(
