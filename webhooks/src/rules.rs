@@ -161,7 +161,7 @@ pub const RULES: &[Rule] = &[
     etcd_members::U03,
     immutable::U04,
     volumes::U05,
-    volumes::U06,
+    volumes::classes::U06,
     postgres_version::U07,
     topology_moves::U08,
     removal::U09,

@@ -1,6 +1,7 @@
 //! Decides if an update may change fields that are immutable once there is data.
 
 use multigres_crds::labels;
+use multigres_crds::resolve::is_single;
 use multigres_crds::v1alpha1::{MultigresClusterStatus, StringMap};
 
 use crate::engine::rule::ClusterContext;
@@ -36,4 +37,11 @@ fn has_volumes_of_others(view: &View<'_>, lookup: &dyn Lookup) -> bool {
         }
     };
     count(None) > view.databases.iter().map(|database| count(Some(&database.template.name))).sum()
+}
+
+/// True if U11 keeps a database from becoming a single instance, or, without `single`, from getting standbys.
+pub(super) fn cannot_become(cx: &ClusterContext<'_>, database: &str, single: bool) -> bool {
+    let mut before = cx.old.iter().flat_map(|old| &old.databases);
+    before.any(|old| old.template.name == database && is_single(&old.template.spec) != single)
+        && !may_correct_database(cx, database)
 }

@@ -14,7 +14,7 @@ use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::{CELLS, Database};
 use crate::knowledge::lookup::Known;
 use crate::report::{Reason, quote};
-use crate::rules::single_instances::cannot_become;
+use crate::rules::corrections::cannot_become;
 use crate::rules::text::{alternatives, count, suggestion};
 
 /// Maximum number of pools in the schema of a MultiShard.

@@ -9,7 +9,6 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::View;
 use crate::report::Reason;
-use crate::rules::corrections::may_correct_database;
 use crate::rules::pools::is_known;
 
 const POLICY: &str = "spec.durabilityPolicy";
@@ -49,13 +48,6 @@ fn check(path: &Path<'_>, instances: i32, revision: Option<i32>, report: &mut Re
         let message = "AT_LEAST_1 needs newer pod templates; set workloadRevision to 7";
         report.error(path, Reason::Forbidden, "AT_LEAST_1", message);
     }
-}
-
-/// True if U11 keeps a database from becoming a single instance, or, without `single`, from getting standbys.
-pub(super) fn cannot_become(cx: &ClusterContext<'_>, database: &str, single: bool) -> bool {
-    let mut before = cx.old.iter().flat_map(|old| &old.databases);
-    before.any(|old| old.template.name == database && is_single(&old.template.spec) != single)
-        && !may_correct_database(cx, database)
 }
 
 /// True if a cluster has a database with standbys.

@@ -1,6 +1,6 @@
 //! Rules for volume claims and their changes.
 
-mod classes;
+pub(super) mod classes;
 #[cfg(test)]
 mod tests;
 
@@ -17,7 +17,6 @@ use multigres_crds::resolve::{
 };
 use multigres_crds::v1alpha1::{AccessMode, Backup, ShortPool, StringMap, VolumeClaimTemplate};
 
-use self::classes::{class_and_modes, class_and_modes_of_child};
 use crate::document::path::{FieldPath, Path};
 use crate::engine::child::{ChildSpec, ChildView};
 use crate::engine::findings::Reporter;
@@ -143,11 +142,6 @@ fn check_size(kept: &KeptVolume<'_>, field: Option<&Path<'_>>, report: &mut Repo
         report.error(path, Reason::Forbidden, format!("{old_text} {new_text}"), message);
     }
 }
-
-rule!(
-    /// The StorageClass and the access modes of a volume cannot change once its claim is bound.
-    U06 = cluster: class_and_modes, child: class_and_modes_of_child
-);
 
 /// A volume that exists both before and after an update.
 pub(super) struct KeptVolume<'v> {

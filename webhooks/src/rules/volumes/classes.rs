@@ -6,12 +6,17 @@ use multigres_crds::v1alpha1::AccessMode;
 use super::{KeptVolume, each_kept_volume, each_kept_volume_of_child};
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
-use crate::engine::rule::{ChildContext, ClusterContext};
+use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::knowledge::lookup::Claim;
 use crate::report::{Reason, quote};
-use crate::rules::single_instances::cannot_become;
+use crate::rules::corrections::cannot_become;
 
-pub(super) fn class_and_modes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+rule!(
+    /// The StorageClass and the access modes of a volume cannot change once its claim is bound.
+    U06 = cluster: class_and_modes, child: class_and_modes_of_child
+);
+
+fn class_and_modes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     each_kept_volume(cx, |kept| {
         let name = kept.new.database().unwrap_or_default();
         let single =
@@ -23,7 +28,7 @@ pub(super) fn class_and_modes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>
     });
 }
 
-pub(super) fn class_and_modes_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
+fn class_and_modes_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let single = matches!(cx.new.spec, ChildSpec::MultiShard(spec) if spec.durability_policy.is_single());
     each_kept_volume_of_child(cx, |kept| check_class_and_modes(kept, single, report));
 }
