@@ -119,7 +119,7 @@ async fn fifty_errors_are_listed_and_the_rest_is_counted() {
     let databases = cluster["spec"]["databases"]["templates"].as_array_mut().unwrap();
     let mut database = databases[0].clone();
     databases.extend((0..14).map(|index| {
-        database["name"] = format!("users-{index}").into();
+        database["name"] = format!("users.{index}").into();
         database.clone()
     }));
     let answer = namespace.clusters().dry_run().create(&cluster).await;
