@@ -12,4 +12,4 @@ pub mod wal;
 
 pub use due::{DueRun, due, latest, next};
 pub use pruned::obsolete;
-pub use stored::{Expiry, StoredBackup, abandoned, counted, expiry, kind, mark_lost};
+pub use stored::{Expiry, StoredBackup, abandoned, counted, expiry, kind, mark_damaged, mark_lost};

@@ -2,7 +2,7 @@
 //! `20261130-020003F`. The label of a backup that builds on it has a suffix, such as `_20261130-031500D` or
 //! `_20261130-031500I`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::{BackupRetention, BackupType};
@@ -39,6 +39,8 @@ pub struct StoredBackup {
     pub complete: bool,
     /// True if pgBackRest still lists it, although its manifest is gone, or that of a backup that it builds on.
     pub is_lost: bool,
+    /// True if it lacks other files, or a backup that it builds on does. pgBackRest keeps it until it expires.
+    pub is_damaged: bool,
     /// Label of the backup that it builds on.
     pub prior: Option<String>,
     /// Uncompressed size of the data.
@@ -68,14 +70,32 @@ pub fn kind(id: &str) -> Option<BackupType> {
 }
 
 /// Marks the backups whose manifests are `missing` as lost, and all that build on them. The oldest must come first.
-pub fn mark_lost(backups: &mut [StoredBackup], mut missing: BTreeSet<String>) {
-    for backup in backups {
-        if missing.contains(&backup.id) || backup.prior.as_ref().is_some_and(|prior| missing.contains(prior))
-        {
-            (backup.is_lost, backup.complete) = (true, false);
-            missing.insert(backup.id.clone());
-        }
+pub fn mark_lost(backups: &mut [StoredBackup], missing: BTreeSet<String>) {
+    for backup in with_dependents(backups, missing) {
+        (backup.is_lost, backup.complete) = (true, false);
     }
+}
+
+/// Marks the backups that have fewer bytes `stored` than were written as damaged, and all that build on them.
+pub fn mark_damaged(backups: &mut [StoredBackup], stored: &BTreeMap<String, u64>) {
+    let is_short =
+        |backup: &&StoredBackup| stored.get(&backup.id).is_none_or(|bytes| *bytes < backup.stored_size);
+    let short = backups.iter().filter(is_short).map(|backup| backup.id.clone()).collect();
+    for backup in with_dependents(backups, short) {
+        (backup.is_damaged, backup.complete) = (true, false);
+    }
+}
+
+fn with_dependents(
+    backups: &mut [StoredBackup],
+    mut ids: BTreeSet<String>,
+) -> impl Iterator<Item = &mut StoredBackup> {
+    backups.iter_mut().filter(move |backup| {
+        if backup.prior.as_ref().is_some_and(|prior| ids.contains(prior)) {
+            ids.insert(backup.id.clone());
+        }
+        ids.contains(&backup.id)
+    })
 }
 
 impl Expiry {
@@ -96,6 +116,11 @@ impl StoredBackup {
     /// True if it builds on no other backup.
     pub fn is_full(&self) -> bool {
         kind(&self.id) == Some(BackupType::Full)
+    }
+
+    /// True if the repository has all files that a restore of it reads.
+    pub fn has_files(&self) -> bool {
+        !self.is_lost && !self.is_damaged
     }
 }
 

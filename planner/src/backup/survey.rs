@@ -108,9 +108,11 @@ impl Survey {
     /// The type of the backup that closes a gap. An incremental one is quick, and displaces no full one. But it would
     /// expire early with a differential one, and pgBackRest refuses its label if that of a lost backup is later.
     pub fn closing_type(&self) -> BackupType {
-        let base =
-            self.backups.iter().rfind(|one| one.is_lost || kind(&one.id) != Some(BackupType::Incremental));
-        if base.is_some_and(|base| base.is_full() && !base.is_lost) {
+        let base = self
+            .backups
+            .iter()
+            .rfind(|one| !one.has_files() || kind(&one.id) != Some(BackupType::Incremental));
+        if base.is_some_and(|base| base.is_full() && base.has_files()) {
             BackupType::Incremental
         } else {
             BackupType::Full
@@ -189,6 +191,7 @@ impl Survey {
     fn descends_from(&self, backup: &StoredBackup) -> bool {
         let includes =
             |(timeline, end): &(u32, Position)| *timeline == backup.timeline && backup.stop <= *end;
-        !backup.is_lost && (backup.timeline == self.current.timeline || self.ancestors.iter().any(includes))
+        backup.has_files()
+            && (backup.timeline == self.current.timeline || self.ancestors.iter().any(includes))
     }
 }

@@ -42,9 +42,10 @@ pub fn problem(survey: &Survey, chain: Chain, is_moving: bool) -> Option<(Reason
             "The archive lacks WAL that the primary has. It archives it, unless the cluster is paused.".to_owned(),
         ),
         (None, Chain::Broken(file)) => gap(&format!("the archive lacks {file}")),
-        (None, Chain::NoBackup) => {
-            lost.unwrap_or_else(|| gap("the repository has no recent backup of this timeline"))
-        }
+        (None, Chain::NoBackup) => lost.unwrap_or_else(|| match survey.backups.last() {
+            Some(newest) if newest.is_damaged => gap(&format!("backup {} lacks files", newest.id)),
+            _ => gap("the repository has no recent backup of this timeline"),
+        }),
         (None, Chain::Misled(timeline)) => (
             Reason::RepositoryUnusable,
             format!(

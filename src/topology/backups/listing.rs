@@ -1,13 +1,13 @@
 //! Reads the output of `survey.sh` and of `pgbackrest info`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::backup::space::Space;
 use multigres_planner::backup::survey::{Fault, Survey};
 use multigres_planner::backup::wal::{Position, WalFile, WalFiles};
-use multigres_planner::backup::{StoredBackup, mark_lost};
+use multigres_planner::backup::{StoredBackup, mark_damaged, mark_lost};
 use serde_json::Value;
 
 use super::task::cause;
@@ -71,18 +71,20 @@ impl<'a> Listing<'a> {
         Ok(all("backup").filter(|one| one["annotation"]["unreadable"].is_null()).filter_map(backup).collect())
     }
 
-    /// Marks the lost backups. Fails unless each manifest is known to exist or to be missing.
+    /// Marks the lost and the damaged backups. Fails unless the files of each were listed.
     fn checked(self, mut backups: Vec<StoredBackup>) -> Result<Vec<StoredBackup>, Fault> {
         let labels = |answer: &str| -> BTreeSet<String> {
             self.values("manifest").filter_map(|line| line.strip_suffix(answer)).map(str::to_owned).collect()
         };
         let (found, missing) = (labels(" ."), labels(" missing"));
-        if let Some(unknown) =
-            backups.iter().find(|one| !found.contains(&one.id) && !missing.contains(&one.id))
-        {
-            return Err(Fault::Unusable(format!("the manifest of backup {} cannot be checked", unknown.id)));
+        let stored: BTreeMap<String, u64> =
+            self.pairs("stored", |id| Some(id.to_owned()), |bytes| bytes.parse().ok()).collect();
+        let is_known = |id: &String| missing.contains(id) || (found.contains(id) && stored.contains_key(id));
+        if let Some(unknown) = backups.iter().find(|one| !is_known(&one.id)) {
+            return Err(Fault::Unusable(format!("the files of backup {} cannot be checked", unknown.id)));
         }
         mark_lost(&mut backups, missing);
+        mark_damaged(&mut backups, &stored);
         Ok(backups)
     }
 
@@ -113,6 +115,7 @@ fn backup(backup: &Value) -> Option<StoredBackup> {
         job: text("/annotation/job_id").unwrap_or_default().to_owned(),
         complete: backup["error"] != true,
         is_lost: false,
+        is_damaged: false,
         prior: text("/prior").map(str::to_owned),
         size: backup["info"]["size"].as_u64()?,
         stored_size: backup["info"]["repository"]["delta"].as_u64()?,
@@ -147,7 +150,7 @@ mod tests {
             }],
         }]);
         let output = format!(
-            "system 7\nancestor 1\t0/40000A0\tno target\ninfo {info}\nmanifest 1F .\n\
+            "system 7\nancestor 1\t0/40000A0\tno target\ninfo {info}\nmanifest 1F .\nstored 1F 4\n\
              archived 000000010000000000000001 000000010000000000000003\narchived 00000002.history 00000002.history\n\
              space   50 6\nERROR: [053]: no list"
         );

@@ -24,6 +24,19 @@ runs() {
 
 with_status() { find "$PGDATA/pg_wal/archive_status" -name "*.$1" | sed "s/\.$1\$//"; }
 
+# Prints whether backup $1 has its manifest, and the bytes of its other files. pgBackRest prints "." for a file, and nothing
+# if there is none.
+contents() {
+    found=$(pgbackrest repo-ls "backup/multigres/$1/backup.manifest") || return
+    echo "manifest $1 ${found:-missing}"
+    pgbackrest --recurse --output=json repo-ls "backup/multigres/$1" | tr '}' '\n' |
+        sed -n '/^."backup\.manifest/d; s/.*"size":\([0-9]*\).*/\1/p' | {
+        total=0
+        while read -r size; do total=$((total + size)); done
+        echo "stored $1 $total"
+    }
+}
+
 sed -nE 's/^repo1-(path|s3-bucket|s3-region|s3-endpoint)=/\1 /p' "$PGBACKREST_CONFIG"
 pg_controldata | sed -n 's/^Database system identifier: */system /p'
 [[ $1 == 00000001.history ]] || sed -n 's/^[0-9]/ancestor &/p' "$PGDATA/pg_wal/$1"
@@ -31,12 +44,10 @@ with_status ready | runs queued
 with_status 'done' | runs kept
 info=$(backups)
 echo "$info"
-# That list comes from backup.info alone. A recursive listing would grow with the files of all backups, so each manifest
-# gets one request. pgBackRest prints "." for a file, and nothing if there is none. The code 255 ends xargs at once.
+# That list comes from backup.info alone. The code 255 ends xargs at once.
 # shellcheck disable=SC2016
-tr , '\n' <<<"$info" | sed -n 's/^"label":"\([0-9FDI_-]*\)"$/\1/p' | xargs -r -n 1 -P 4 sh -c '
-    found=$(pgbackrest repo-ls "backup/multigres/$1/backup.manifest") || exit 255
-    echo "manifest $1 ${found:-missing}"' sh
+tr , '\n' <<<"$info" | sed -n 's/^"label":"\([0-9FDI_-]*\)"$/\1/p' |
+    xargs -r -n 1 -P 4 bash -o pipefail -c "$(declare -f contents)"'; contents "$1" || exit 255' bash
 pgbackrest --recurse repo-ls archive/multigres | runs archived
 if grep -qx repo1-type=posix "$PGBACKREST_CONFIG"; then
     echo "space $(df -B1 --output=avail /backups | tail -n 1) $(du -sB1 /backups/archive 2>/dev/null | cut -f 1)"

@@ -3,6 +3,7 @@
 use std::fs;
 use std::process::Command;
 
+use multigres_crds::v1alpha1::BackupType;
 use multigres_planner::backup::survey::{Chain, Fault, Survey};
 use multigres_planner::backup::wal::WalFile;
 use serde_json::json;
@@ -16,7 +17,8 @@ touch data/pgbackrest/pgbackrest.conf
 printf '#!/bin/sh\n' | tee bin/pgbackrest bin/pg_controldata >"bin/$PROGRAM"
 echo "$FAULT" >>"bin/$PROGRAM"
 echo 'echo Database system identifier: 7' >>bin/pg_controldata
-echo 'case $* in *info) cat info ;; *.manifest) echo . ;; *) echo 000000010000000000000002 ;; esac' >>bin/pgbackrest
+echo 'case $* in *info) cat info ;; *.manifest) echo . ;; *json*) cat files ;; *) echo 000000010000000000000002 ;; esac' >>bin/pgbackrest
+echo '{".":{"type":"path"},"backup.manifest":{"size":9,"time":1},"bundle/1":{"size":1,"time":1},"bundle/2":{"size":3,"time":1}}' >files
 chmod +x bin/*
 PATH=$PWD/bin:$PATH PGDATA=.
 "#;
@@ -57,14 +59,30 @@ fn a_backup_without_its_manifest_is_lost_and_reported() {
 }
 
 #[test]
+fn a_backup_that_lacks_bytes_does_not_count_and_is_no_base_of_another() {
+    for (short, complete, needs_full) in
+        [("none", 3, false), ("1F", 2, false), ("2F", 1, true), ("2F_3I", 2, true)]
+    {
+        let survey =
+            survey("pgbackrest", &format!("case $* in */{short}) exec sed s/:3,/:2,/ files ;; esac"));
+        assert_eq!(survey.backups.iter().filter(|backup| backup.complete).count(), complete, "{survey:?}");
+        let is_told = problem(&survey, survey.chain(), false)
+            .is_some_and(|(_, message)| message.contains("lacks files"));
+        let effects = [is_told, survey.ranges(true).is_empty(), survey.closing_type() == BackupType::Full];
+        assert_eq!(effects, [needs_full; 3], "{short}");
+    }
+}
+
+#[test]
 fn no_backup_counts_as_found_or_as_lost_if_a_program_fails() {
-    let failures = ["find", "pg_controldata", "pgbackrest", "sed", "sh", "sort", "tr", "xargs"]
+    let failures = ["bash", "find", "pg_controldata", "pgbackrest", "sed", "sort", "tr", "xargs"]
         .map(|name| (name, "exit 1"));
     for (program, fault) in failures.into_iter().chain([
         ("pgbackrest", "case $* in */2F/*) exit 39 ;; esac"),
         ("pgbackrest", "case $* in */2F/*) echo .; kill -KILL $$ ;; esac"),
         ("pgbackrest", "case $* in */2F/*) echo unexpected; exit ;; esac"),
         ("pgbackrest", "case $* in *archive*) exit 39 ;; esac"),
+        ("pgbackrest", "case $* in */2F) exit 39 ;; esac"),
         ("xargs", "cat >/dev/null"),
     ]) {
         let survey = survey(program, fault);

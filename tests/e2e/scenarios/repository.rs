@@ -52,6 +52,16 @@ pub async fn a_deleted_backup_is_replaced(bench: &mut Bench) -> anyhow::Result<(
     ensure!(lost.backups().recoverable.is_empty(), "deleted backups are offered: {:?}", lost.backups());
     let after = backed_up(&cluster).await?.backups().full;
     ensure!(after.len() == 1 && !before.contains(&after[0]), "not one new backup: {before:?}, {after:?}");
+
+    // A new primary checks the repository at once.
+    let leader = primary(&cluster).await?;
+    cluster.shell_beside_postgres(&leader, "rm /backups/backup/multigres/*F/pg_data/PG_VERSION*").await?;
+    cluster.show(&["delete", "pod", &leader, "--wait=false"]).await?;
+    let lacks_files =
+        |seen: &Seen| seen.shard_status().conditions.iter().any(|one| one.message.contains("lacks files"));
+    cluster.until("the backup lacks files", lacks_files).await?;
+    let last = backed_up(&cluster).await?.backups().full;
+    ensure!(last.len() == 1 && last != after, "not one new backup: {after:?}, {last:?}");
     all_rows_are_restored(&bench.node, &cluster).await?;
     drop(cluster);
     bench.discard_cluster().await
