@@ -96,7 +96,10 @@ if [ "$1" = start ]; then
     # See `pg_rewind`.
     [ ! -f "$VOLUME/synchronous.conf" ] || include "$VOLUME/synchronous.conf"
     follow_as_the_pooler
-    [ ! -f "$directory/single.sh" ] || sh "$directory/single.sh" prepare
+    if [ -f "$directory/single.sh" ]; then
+        exec 9>>"$VOLUME/single.lock"
+        sh "$directory/single.sh" prepare
+    fi
 
     # A server refuses to start with fewer replication slots than its data has.
     limits="max_replication_slots=$(ls "$PGDATA/pg_replslot" | wc -l)"

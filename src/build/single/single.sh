@@ -13,15 +13,32 @@ refuse() {
     exit 1
 }
 
+archived() {
+    pgbackrest --stanza=multigres --config="${PGBACKREST_CONFIG:-$VOLUME/pgbackrest/pgbackrest.conf}" \
+        --io-timeout=10 --recurse repo-ls archive/multigres
+}
+
 # True if a copy of a backup may lack commits. The instance has archived a new timeline before it accepted the first one.
 may_lack_commits() {
     [ ! -s "$MARK" ] || return 0
     timeline=$(sed -n 's/^START TIMELINE: //p' "$PGDATA/backup_label")
     [ -n "$timeline" ] || return 0
-    files=$(pgbackrest --stanza=multigres --config="${PGBACKREST_CONFIG:-$VOLUME/pgbackrest/pgbackrest.conf}" \
-        --recurse repo-ls archive/multigres) || refuse 'the archive cannot be read. Make the repository readable'
+    files=$(archived) || refuse 'the archive cannot be read. Make the repository readable'
     case $files in *"/$(printf %08X $((timeline + 1))).history"*) return 0 ;; esac
     return 1
+}
+
+# True if the data has not written the newest segment of the archive, whose name there has its checksum. PostgreSQL
+# removes old segments, and keeps unwritten ones ready. An archive that cannot be read does not stop the database.
+is_behind_archive() {
+    newest=$(archived | sed -nE 's/.*\/([0-9A-F]{24}-[0-9a-f]{40})(\.[a-z0-9]+)?$/\1/p' | LC_ALL=C sort | tail -n 1)
+    [ -n "$newest" ] || return 1
+    segment=$PGDATA/pg_wal/${newest%-*}
+    if [ -f "$segment" ]; then
+        [ "$(sha1sum <"$segment")" != "${newest#*-}  -" ]
+    else
+        [ "$(printf '%s\n' "$segment" "$PGDATA"/pg_wal/0* | LC_ALL=C sort | tail -n 1)" = "$segment" ]
+    fi
 }
 
 # True if the data has served with standbys. The first backup of a new or restored shard has neither setting.
@@ -43,11 +60,6 @@ check() {
     fi
 }
 
-# Fails with 1 if a server refuses logins, and with 2 if none answers.
-is_ready() {
-    pg_isready -q -h "$VOLUME/pg_sockets" -p 5432 -U postgres -d "$DATABASE"
-}
-
 sql() {
     PGOPTIONS='-c search_path=pg_catalog -c statement_timeout=0 -c default_transaction_read_only=off' \
         psql -XwqAt -v ON_ERROR_STOP=1 -v pooler="$POOLER" -h "$VOLUME/pg_sockets" -p 5432 -U postgres -d "$DATABASE"
@@ -64,7 +76,7 @@ appoint() {
     pg_ctl start -s -t 86400 -D "$PGDATA" -l "${POSTGRESQL_LOG:-/dev/null}" -o "-c listen_addresses= -c port=5432" \
         -o "-c unix_socket_directories=$VOLUME/pg_sockets -c hba_file=$VOLUME/single_hba.conf -c hot_standby=off"
     trap 'pg_ctl stop -s -D "$PGDATA"' EXIT
-    until is_ready; do
+    until pg_isready -q -h "$VOLUME/pg_sockets" -p 5432 -U postgres -d "$DATABASE"; do
         pg_ctl status -D "$PGDATA" >/dev/null
         sleep 0.2
     done
@@ -85,11 +97,15 @@ SQL
 }
 
 check
-[ "$1" = prepare ] || exit 0
-# A pod that was deleted by force may still run on this node. PostgreSQL's lock does not reach into other pods, but its socket does.
-if is_ready || [ $? != 2 ]; then
-    refuse 'another server may still use this volume. Wait until the former pod has ended'
+if [ "$1" = check ]; then
+    if [ -s "$MARK" ] && is_behind_archive; then
+        refuse "the volume was rolled back, and lacks commits that are archived. Bring the newer volume back, or $RESTORE"
+    fi
+    exit 0
 fi
+# A pod that was deleted by force may still run, and PostgreSQL's own lock does not reach into other pods. The caller has
+# opened file 9 on the volume. The server inherits it, and so holds this lock until its last process ends.
+flock -w 3 9 || refuse 'another server may still use this volume. Wait until the former pod has ended'
 grep -qsxF "$POOLER" "$MARK" || appoint
 # Nobody would promote a standby.
 rm -f "$PGDATA/standby.signal"

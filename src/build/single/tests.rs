@@ -1,7 +1,8 @@
-use std::process::Command;
+use std::process::{Command, Output};
 
 use multigres_crds::resolve::shards;
 use multigres_crds::v1alpha1::DurabilityPolicy;
+use tempfile::TempDir;
 
 use super::*;
 
@@ -10,13 +11,22 @@ const PRELUDE: &str = r#"POD=pod-0 POOLER=a_b-0 DATABASE=app HAD_BACKUP='' PGDAT
 mkdir -p data/multigres data/pg_wal/archive_status
 uname() { echo pod-0; }
 pgbackrest() { echo "17-1/00000009.history $archive"; }
-pg_ctl() { echo "$1"; server=0; }
-pg_isready() { return "${server:-2}"; }
+pg_ctl() { echo "$1"; }
+pg_isready() { :; }
+exec 8>lock 9>lock
 setting() { echo "$1 = '$2'" >data/postgresql.auto.conf; }
 psql() { echo rule; }
 copy() { echo 'START TIMELINE: 9' >data/backup_label; touch data/standby.signal; }
 served() { echo a_b-0 >data/multigres/single; }
+wal() { echo "$2" >"data/pg_wal/0000000A000000000000000$1"; }
+pushed() { archive=17-1/0/0000000A000000000000000$1-$(echo "$2" | sha1sum | cut -c -40).zst; }
 "#;
+
+fn run(verb: &str, state: &str) -> (Output, TempDir) {
+    let volume = tempfile::tempdir().unwrap();
+    let script = format!("{PRELUDE}{state}\n{SCRIPT}");
+    (Command::new("sh").args(["-c", &script, "sh", verb]).current_dir(&volume).output().unwrap(), volume)
+}
 
 #[test]
 fn only_data_with_all_commits_becomes_the_primary() {
@@ -41,14 +51,10 @@ fn only_data_with_all_commits_becomes_the_primary() {
         ("copy; setting primary_conninfo host=a", Err("several instances")),
         ("copy; setting primary_conninfo ''", APPOINTED),
         ("echo 'BACKUP METHOD: pg_rewind' >data/backup_label", Err("may lack")),
-        ("served; server=0", Err("another server")),
-        ("served; server=1", Err("another server")),
-        ("copy; server=1", Err("another server")),
+        ("served; flock 8", Err("another server")),
+        ("copy; flock() { return 127; }", Err("another server")),
     ] {
-        let volume = tempfile::tempdir().unwrap();
-        let script = format!("{PRELUDE}{state}\n{SCRIPT}");
-        let output =
-            Command::new("sh").args(["-c", &script, "sh", "prepare"]).current_dir(&volume).output().unwrap();
+        let (output, volume) = run("prepare", state);
         let printed = String::from_utf8_lossy(&output.stdout);
         let is_standby = volume.path().join("data/standby.signal").exists();
         let is_right = match expected {
@@ -56,6 +62,23 @@ fn only_data_with_all_commits_becomes_the_primary() {
             Err(words) => !output.status.success() && printed.contains(words),
         };
         assert!(is_right, "{state}: {output:?}");
+    }
+}
+
+#[test]
+fn a_volume_that_is_older_than_the_archive_is_refused() {
+    for (archive, is_refused) in [
+        ("", false),
+        ("pgbackrest() { false; }", false),
+        ("pushed 2 removed", false),
+        ("pushed 3 written", false),
+        ("pushed 3 'written further'", true),
+        ("pushed 4 later", true),
+        ("pushed 5 later", true),
+    ] {
+        let (output, _) = run("check", &format!("served; wal 3 written; wal 4 recycled; {archive}"));
+        let is_told = String::from_utf8_lossy(&output.stdout).contains("rolled back");
+        assert_eq!([is_told, !output.status.success()], [is_refused; 2], "{archive}: {output:?}");
     }
 }
 

@@ -12,6 +12,12 @@ use crate::cluster::{Cluster, Manifest, Seen, create_namespace};
 use crate::episode::Episode;
 
 pub const NAMESPACE: &str = "preview";
+/// Fails unless the server holds its lock, and then kills it.
+const LOCKED_AND_KILLED: &str =
+    "flock -n /data/single.lock true; [ $? = 1 ] && kill -KILL $(head -n 1 /data/pg_data/postmaster.pid)";
+/// Copies what the check of a volume reads.
+const SNAPSHOT: &str =
+    "cd /data/pg_data && mkdir ../snapshot && cp -r --parents multigres pg_wal/0* ../snapshot";
 
 /// The instance loses its pod, is restarted and backed up, and loses its volume. Its rows are then restored to three instances.
 pub async fn one_instance_restarts_and_becomes_three(bench: &mut Bench) -> anyhow::Result<()> {
@@ -23,18 +29,25 @@ pub async fn one_instance_restarts_and_becomes_three(bench: &mut Bench) -> anyho
     let pod = seen.primary().context("nobody leads")?;
     small.local_sql(pod, "create table kept as select generate_series(1, 100)").await?;
 
-    let episode = Episode::begin(&small, "the only instance is deleted, and then restarted");
+    let episode = Episode::begin(&small, "the only instance is deleted, restarted and killed");
     small.show(&["delete", "pod", pod, "--wait=false"]).await?;
     let second = replaced(&small, &seen, pod).await?;
     small.change(&[("cpu: 20m", "cpu: 25m")]).await?;
     replaced(&small, &second, pod).await?;
+    small.shell_beside_postgres(pod, LOCKED_AND_KILLED).await?;
+    small.advance(1).await?;
+    small.ready().await?;
     episode.so_far(&small).await?;
 
     request(&small, "of-one", json!({"type": "incremental"})).await?;
     completed(&small, "of-one").await?;
     backed_up(&small).await?;
+    small.shell_beside_postgres(pod, SNAPSHOT).await?;
     small.local_sql(pod, "insert into kept select generate_series(101, 150)").await?;
     archive(&small, pod).await?;
+    let refusal =
+        small.shell_beside_postgres(pod, "! PGDATA=/data/snapshot sh /etc/pgctld/single.sh check").await?;
+    ensure!(refusal.contains("rolled back"), "an older volume is not refused: {refusal}");
     small.journal.retire();
     small.show(&["delete", "--wait=false", &format!("pvc/data-{pod}"), &format!("pod/{pod}")]).await?;
     let is_lost = |seen: &Seen| {
