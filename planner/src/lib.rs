@@ -9,6 +9,7 @@ pub mod logins;
 pub mod password;
 pub mod roles;
 pub mod shard;
+pub mod shell;
 pub mod succession;
 pub mod times;
 pub mod upkeep;

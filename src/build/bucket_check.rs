@@ -7,6 +7,7 @@
 use k8s_openapi::api::core::v1::Container;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, S3Backup, ShardPool, Truth};
+use multigres_planner::shell;
 
 use super::container::container;
 use super::parameters::CONFIGURATION_PATH;
@@ -39,10 +40,10 @@ pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option
     let (s3, is_new) = (bucket(shard)?, is_new(shard, status));
     let place = shard.former_repository(status).map(|_| {
         let (endpoint, prefix) = (repository::endpoint(s3), shard.backup_prefix(s3));
-        format!("{endpoint} {} {}/{prefix}/multigres", s3.region, s3.bucket).replace('\'', r"'\''")
+        format!("{endpoint} {} {}/{prefix}/multigres", s3.region, s3.bucket)
     });
-    let place = place.or_else(|| is_new.then(String::new))?;
-    Some((FILE, format!("IS_NEW={} MOVES_TO='{place}'\n{SCRIPT}", if is_new { "yes" } else { "" })))
+    let place = shell::quote(&place.or_else(|| is_new.then(String::new))?);
+    Some((FILE, format!("IS_NEW={} MOVES_TO={place}\n{SCRIPT}", if is_new { "yes" } else { "" })))
 }
 
 /// The init container that runs the script, if it exists.

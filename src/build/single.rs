@@ -5,6 +5,7 @@
 
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus};
+use multigres_planner::shell;
 
 /// Key of the script in the ConfigMap, where `pg_ctl` and `copy_data.sh` look for it.
 const FILE: &str = "single.sh";
@@ -20,7 +21,7 @@ pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option
         ("DATABASE", shard.database.clone()),
         ("HAD_BACKUP", last_backup.map_or("", |_| "yes").to_owned()),
     ];
-    let lines = variables.map(|(name, value)| format!("{name}='{}'\n", value.replace('\'', r"'\''")));
+    let lines = variables.map(|(name, value)| format!("{name}={}\n", shell::quote(&value)));
     Some((FILE, lines.concat() + SCRIPT))
 }
 

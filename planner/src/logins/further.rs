@@ -7,6 +7,7 @@ use postgres_protocol::escape::{escape_identifier, escape_literal};
 
 use super::groups::{ACCESS, GROUPS, OWNER, group_in};
 use super::protection::block;
+use crate::shell;
 
 /// Query for the values that the last [`elsewhere`] has returned.
 pub const OUTPUT: &str = "select pg_catalog.pg_read_file('../statements.out')";
@@ -43,11 +44,10 @@ pub fn provide(main: &str, database: &str, exists: bool) -> String {
 
 /// Statements that run others, each in a database and in a transaction of its own. They stop at the first error, and raise it.
 pub fn elsewhere(steps: &[(&str, &str)]) -> String {
-    let word = |text: &str| format!("'{}'", text.replace('\'', r"'\''"));
     let commands: Vec<String> = steps
         .iter()
         .map(|&(database, statements)| {
-            format!("PGDATABASE={} psql -XAtqw -c {}", word(database), word(statements))
+            format!("PGDATABASE={} psql -XAtqw -c {}", shell::quote(database), shell::quote(statements))
         })
         .collect();
     block(&include_str!("elsewhere.sql").replace(":commands", &escape_literal(&commands.join(" && "))))

@@ -84,7 +84,7 @@ struct Check<'a> {
     cx: &'a Context,
     /// The time of its changes. Reads do not count, or each pass would read all databases for a single change.
     spent: Duration,
-    /// Why a change got no answer. Each further one would wait as long, and delay a failover.
+    /// The error of a change that got no answer. Each further one would wait as long, and delay a failover.
     unanswered: Option<String>,
 }
 

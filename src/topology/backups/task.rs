@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use multigres_planner::shell;
 use tokio::time::sleep;
 
 use crate::topology::registered::Pooler;
@@ -73,7 +74,7 @@ fn command(verb: &str, directory: &str, id: &str, rest: &[String]) -> String {
     let words = ["bash", "-c", CONTROL, "task", verb, directory, id]
         .into_iter()
         .chain(rest.iter().map(String::as_str));
-    words.map(|word| format!("'{}'", word.replace('\'', r"'\''"))).collect::<Vec<_>>().join(" ")
+    words.map(shell::quote).collect::<Vec<_>>().join(" ")
 }
 
 /// Reads the answer of `task.sh`, which ends with its own exit code.
