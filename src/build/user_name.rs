@@ -25,7 +25,7 @@ pub fn add(template: &mut PodTemplateSpec, pool: &ShardPool, settings: &PodSetti
         return;
     };
     let lacks_locale = settings.has(Feature::AnyUser)
-        && ["cloudnative-pg/", "-minimal"].into_iter().all(|part| pool.postgres.image.contains(part));
+        && ["cloudnative-", "-minimal"].into_iter().all(|part| pool.postgres.image.contains(part));
     let script = [SCRIPT, if lacks_locale { LOCALE } else { "" }].concat();
     let mount = |name: &str, path: &str| VolumeMount {
         sub_path: Some(name.to_owned()),
