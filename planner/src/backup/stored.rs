@@ -30,6 +30,7 @@ pub enum Expiry {
 
 /// A backup in a repository.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct StoredBackup {
     /// pgBackRest's label.
     pub id: String,

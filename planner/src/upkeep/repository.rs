@@ -149,6 +149,9 @@ impl Repository {
         Some(match &found.survey.fault {
             Some(Fault::Unusable(why)) => Err(format!("the backups of its shard cannot be listed: {why}")),
             _ if found.survey.lost().is_some() => Err("a backup of its shard is missing".to_owned()),
+            _ if found.survey.backups.last().is_some_and(|newest| newest.is_damaged) => {
+                Err("the newest backup of its shard lacks files".to_owned())
+            }
             _ if !found.survey.backups.iter().any(|backup| backup.complete) => {
                 Err("no backup of its shard is complete".to_owned())
             }
@@ -179,7 +182,8 @@ impl Repository {
     /// The interval counts from here, so that there is time to act on the result of a slow survey.
     pub fn end(&mut self, found: Arc<Found>) {
         // A backup that has ended meanwhile may have removed others.
-        if found.survey.lost().is_none() || found.occasion.changes == self.occasion.changes {
+        let have_files = found.survey.backups.iter().all(StoredBackup::has_files);
+        if have_files || found.occasion.changes == self.occasion.changes {
             (self.tried, self.found) = (Some((found.occasion.clone(), found.at)), Some(found));
         }
     }
@@ -262,6 +266,19 @@ mod tests {
             repository.end(found);
             assert!(matches!(repository.restorable(minute(0)), Some(Err(_))), "{repository:?}");
         }
+    }
+
+    #[test]
+    fn a_backup_lacks_files_only_if_none_was_removed_during_the_survey() {
+        let mut repository = surveyed();
+        let backups = vec![StoredBackup { is_damaged: true, ..StoredBackup::default() }];
+        let survey = Survey { backups, ..Survey::default() };
+        let overtaken = Found::new(survey.clone(), repository.occasion.clone(), minute(0));
+        repository.note_change();
+        repository.end(overtaken);
+        assert_eq!(repository.found.as_ref().unwrap().chain, Chain::Whole);
+        repository.end(Found::new(survey, repository.occasion.clone(), minute(0)));
+        assert!(repository.restorable(minute(0)).unwrap().unwrap_err().contains("lacks files"));
     }
 
     #[test]

@@ -29,8 +29,9 @@ with_status() { find "$PGDATA/pg_wal/archive_status" -name "*.$1" | sed "s/\.$1\
 contents() {
     found=$(pgbackrest repo-ls "backup/multigres/$1/backup.manifest") || return
     echo "manifest $1 ${found:-missing}"
-    pgbackrest --recurse --output=json repo-ls "backup/multigres/$1" | tr '}' '\n' |
-        sed -n '/^."backup\.manifest/d; s/.*"size":\([0-9]*\).*/\1/p' | {
+    # After a failed write, pgBackRest ends the list early, and still exits with 0.
+    files=$(pgbackrest --recurse --output=json repo-ls "backup/multigres/$1") && [[ $files == *'}}' ]] || return
+    echo "$files" | tr '}' '\n' | sed -n '/^."backup\.manifest/d; s/.*"size":\([0-9]*\).*/\1/p' | {
         total=0
         while read -r size; do total=$((total + size)); done
         echo "stored $1 $total"

@@ -83,6 +83,7 @@ fn no_backup_counts_as_found_or_as_lost_if_a_program_fails() {
         ("pgbackrest", "case $* in */2F/*) echo unexpected; exit ;; esac"),
         ("pgbackrest", "case $* in *archive*) exit 39 ;; esac"),
         ("pgbackrest", "case $* in */2F) exit 39 ;; esac"),
+        ("pgbackrest", "case $* in */2F) exec head -c 88 files ;; esac"),
         ("xargs", "cat >/dev/null"),
     ]) {
         let survey = survey(program, fault);
