@@ -3,6 +3,7 @@
 use anyhow::{Context, ensure};
 use testbed::Image;
 
+use super::backups::full_backup;
 use super::external::{self, run_etcd};
 use super::failover::primary;
 use super::parameters::knows_what_is_committed;
@@ -102,12 +103,13 @@ fn with_image(sample: Manifest, image: &str) -> anyhow::Result<Manifest> {
 }
 
 /// A database with such an image changes its compression. It is then restored from its older backup and both kinds of WAL,
-/// into a bucket whose Secret has its own key names.
+/// with an image that lacks the locale, and with a bucket whose Secret has its own key names.
 pub async fn an_image_of_cloudnativepg_runs(bench: &mut Bench) -> anyhow::Result<()> {
     const IMAGE: &str = "ghcr.io/cloudnative-pg/postgresql:15.5";
     bench.discard_cluster().await?;
     let (node, report, kubectl) = (&bench.node, &bench.report, bench.node.kubectl());
-    node.load(vec![Image::cloudnative_15("15.5")]).await?;
+    let minimal = Image::cloudnative_15("15.5-minimal").without_compiled_locale();
+    node.load(vec![Image::cloudnative_15("15.5"), minimal]).await?;
     let mut source = Cluster::online(node, report, with_image(two_cells(), IMAGE)?).await?;
     let change = [("\nspec:\n", "\nspec:\n  backup: {compression: lz4}\n")];
     Box::pin(rolled_out(&mut source, "another compression", &change)).await?;
@@ -120,19 +122,26 @@ pub async fn an_image_of_cloudnativepg_runs(bench: &mut Bench) -> anyhow::Result
     serve_buckets(&kubectl, report).await?;
     let key = format!("--from-literal=key={SECRET_KEY}");
     source.kubectl(&["create", "secret", "generic", "own", "--from-literal=id=multigres", &key]).await?;
-    let mut copy = with_image(restore::without_drills(restore::manifest("copy", "")), IMAGE)?;
+    let mut copy =
+        with_image(restore::without_drills(restore::manifest("copy", "")), &format!("{IMAGE}-minimal"))?;
     let keys = "{name: own}\n            credentialsKeys: {accessKeyId: id, secretAccessKey: key}";
     copy.text = copy
         .text
         .replace("{name: s3-keys}", keys)
         .replace("\nspec:\n", "\nspec:\n  backup: {compression: gzip}\n");
     let copy = Cluster::serving(node, report, copy).await?;
-    let facts = restore::read(&copy, "table facts").await?;
-    ensure!(facts.contains("UTF8"), "{facts}");
-    let segment = restore::archive(&copy, &primary(&copy).await?).await?;
+    let facts = restore::read(&copy, "select current_setting || ' ' || least('B', 'a') from facts").await?;
+    ensure!(facts.contains("UTF8 a"), "{facts}");
+    let pod = primary(&copy).await?;
+    let locales = copy.shell_beside_postgres(&pod, "ls /usr/lib/locale").await?;
+    ensure!(locales.contains("en_US.utf8") && !locales.contains("locale-archive"), "{locales}");
+    let segment = restore::archive(&copy, &pod).await?;
+    full_backup(&copy, "with-gzip").await?;
     let stored = files(&kubectl, "copy").await?;
     let is_gzip = stored.lines().any(|file| file.contains(&segment) && file.contains(".gz"));
     ensure!(is_gzip && !stored.contains(".zst"), "{stored}");
+    // The Job of the restore has taken one backup, and an instance another.
+    ensure!(stored.matches("/backup_label.gz").count() >= 2, "{stored}");
     restore::delete(copy).await?;
     end_buckets(&kubectl).await?;
     let namespace = source.manifest.namespace;

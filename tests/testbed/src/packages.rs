@@ -12,7 +12,7 @@ use crate::command::run;
 use crate::state::absent_is_fine;
 
 /// Packages, each with a file that shows if it is installed.
-const PACKAGES: [(&str, &str); 9] = [
+const PACKAGES: [(&str, &str); 10] = [
     ("catatonit", "/usr/bin/catatonit"),
     ("containerd", "/usr/bin/containerd"),
     ("containernetworking-plugins", "/usr/lib/cni/ptp"),
@@ -20,6 +20,7 @@ const PACKAGES: [(&str, &str); 9] = [
     ("debootstrap", "/usr/sbin/debootstrap"),
     ("iproute2", "/sbin/ip"),
     ("iptables", "/usr/sbin/iptables"),
+    ("locales", "/usr/share/i18n/locales/en_US"),
     ("nftables", "/usr/sbin/nft"),
     ("runc", "/usr/sbin/runc"),
 ];

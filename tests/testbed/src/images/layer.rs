@@ -160,12 +160,16 @@ fn bootstrap(base: &Debian, rootfs: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Appends files with fixed metadata, so that the same files always give the same archive.
+/// Appends files with fixed metadata, so that the same files always give the same archive. Directories keep theirs.
 fn append_files<W: Write>(
     archive: &mut tar::Builder<W>,
     files: &[(PathBuf, &'static str)],
 ) -> io::Result<()> {
     for (source, destination) in files {
+        if source.is_dir() {
+            archive.append_dir_all(destination, source)?;
+            continue;
+        }
         let file = File::open(source)?;
         let mut header = tar::Header::new_gnu();
         header.set_size(file.metadata()?.len());

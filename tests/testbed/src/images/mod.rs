@@ -148,6 +148,13 @@ impl Image {
         image
     }
 
+    /// Replaces the compiled locale with this machine's sources of locales, like CloudNativePG's type `minimal`.
+    #[must_use]
+    pub fn without_compiled_locale(self) -> Self {
+        self.without("usr/lib/locale/.wh.locale-archive")
+            .with(Source::Package("/usr/share/i18n"), "usr/share/i18n")
+    }
+
     fn postgres(base: &'static Debian, major: &str, tag: &str) -> Self {
         let image = Self::new("postgres", []).named(&format!("docker.io/library/postgres:{tag}"));
         image.on_debian(base, "").like_official(major)
