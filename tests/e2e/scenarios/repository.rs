@@ -60,8 +60,8 @@ pub async fn a_deleted_backup_is_replaced(bench: &mut Bench) -> anyhow::Result<(
     let lacks_files =
         |seen: &Seen| seen.shard_status().conditions.iter().any(|one| one.message.contains("lacks files"));
     cluster.until("the backup lacks files", lacks_files).await?;
-    let last = backed_up(&cluster).await?.backups().full;
-    ensure!(last.len() == 1 && last != after, "not one new backup: {after:?}, {last:?}");
+    let second = backed_up(&cluster).await?.backups().full;
+    ensure!(second.len() == 1 && second != after, "not one new backup: {after:?}, {second:?}");
     all_rows_are_restored(&bench.node, &cluster).await?;
     drop(cluster);
     bench.discard_cluster().await
