@@ -25,9 +25,9 @@ runs() {
 with_status() { find "$PGDATA/pg_wal/archive_status" -name "*.$1" | sed "s/\.$1\$//"; }
 
 # Prints whether backup $1 has its manifest, and the bytes of its other files. pgBackRest prints "." for a file, and nothing
-# if there is none.
+# if there is none. A warning about an unknown option comes first, whatever the log level is.
 contents() {
-    found=$(pgbackrest repo-ls "backup/multigres/$1/backup.manifest") || return
+    found=$(pgbackrest repo-ls "backup/multigres/$1/backup.manifest" | sed '/ WARN: /d') || return
     echo "manifest $1 ${found:-missing}"
     # After a failed write, pgBackRest ends the list early, and still exits with 0.
     files=$(pgbackrest --recurse --output=json repo-ls "backup/multigres/$1") && [[ $files == *'}}' ]] || return

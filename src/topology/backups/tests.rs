@@ -15,6 +15,7 @@ use crate::status::backups::repository::problem;
 const SETUP: &str = r#"mkdir -p bin data/pgbackrest pg_wal/archive_status
 touch data/pgbackrest/pgbackrest.conf
 printf '#!/bin/sh\n' | tee bin/pgbackrest bin/pg_controldata >"bin/$PROGRAM"
+echo 'echo "P00   WARN: configuration file contains invalid option"' >>bin/pgbackrest
 echo "$FAULT" >>"bin/$PROGRAM"
 echo 'echo Database system identifier: 7' >>bin/pg_controldata
 echo 'case $* in *info) cat info ;; *.manifest) echo . ;; *json*) cat files ;; *) echo 000000010000000000000002 ;; esac' >>bin/pgbackrest
