@@ -161,7 +161,8 @@ async fn execute_step(server: &TopoServer, cx: &Context, seen: &EtcdObservation)
             (EventReason::PodDeleted, format!("Pod {pod} was deleted: it is outdated and not ready"))
         }
         (MemberAction::Evict, Some(uid)) => {
-            if !terminates(pod, evict(&Api::namespaced(cx.client.clone(), namespace), pod, uid).await)? {
+            if !terminates(pod, evict(&Api::namespaced(cx.client.clone(), namespace), pod, uid, None).await)?
+            {
                 return Ok(());
             }
             (EventReason::PodEvicted, format!("Pod {pod} was evicted: it is outdated"))

@@ -104,7 +104,7 @@ async fn evicts_only_the_same_uid(installation: &Installation, namespace: &Names
     // No disruption budget covers a gateway.
     let gateways = ListParams::default().labels("multigres.com/component=multigateway");
     let gateway = pods.list(&gateways).await.unwrap().items[0].name_any();
-    let refused = evict(&pods, &gateway, "00000000-0000-0000-0000-000000000000").await.unwrap_err();
+    let refused = evict(&pods, &gateway, "00000000-0000-0000-0000-000000000000", None).await.unwrap_err();
     assert!(matches!(&refused, kube::Error::Api(status) if status.code == 409), "{refused}");
 }
 

@@ -26,8 +26,9 @@ use crate::observe::ObjectKey;
 use crate::status::Trouble;
 use crate::topology::{Access, HandoverOrder, PoolerId};
 
-/// Grace period of a deadlocked pod, in seconds. Its pooler cannot shut down, and would use up the usual minute.
-const DEADLOCKED_GRACE: u32 = 3;
+/// Grace period of a deadlocked pod, in seconds. Its pooler cannot shut down, and would use up the usual minute. The
+/// first request must have it, because a kubelet that has begun to stop a container keeps its time.
+const DEADLOCKED_GRACE: u32 = 1;
 
 /// Takes an action, and tells the planner its outcome. Returns true if it was done. The status shows why a step of a
 /// rollout failed. A repair is only tried again.
@@ -64,11 +65,6 @@ pub async fn deregister(shard: &MultiShard, cx: &Context, state: &ShardState, de
             tracing::warn!(trouble.message, "a pooler was not removed from the topology");
         }
     }
-}
-
-/// Limits a deletion to the pod with this uid.
-fn only(uid: &str) -> DeleteParams {
-    DeleteParams::default().preconditions(Preconditions { uid: Some(uid.to_owned()), resource_version: None })
 }
 
 struct Actor<'a> {
@@ -108,7 +104,7 @@ impl Actor<'_> {
             Action::ChangePassword => return Ok(superuser::apply_change(shard, cx, password).await),
             Action::Move(pods) => {
                 for (pod, uid) in pods {
-                    if self.delete(pod, uid).await? {
+                    if self.delete(pod, uid, None).await? {
                         let note = format!("Deleted pod {pod}: {}", action.why());
                         self.tell(pod, EventReason::PodDeleted, note).await;
                     } else {
@@ -137,7 +133,8 @@ impl Actor<'_> {
 
     /// Ends a pod. Its StatefulSet creates a new one on the same volume.
     async fn end(&self, pod: &str, uid: &str, cause: &Cause) -> Result<bool, Trouble> {
-        let evicted = if cause.is_idle() { None } else { Some(self.evict(pod, uid).await) };
+        let grace = (*cause == Cause::Deadlocked).then_some(DEADLOCKED_GRACE);
+        let evicted = if cause.is_idle() { None } else { Some(self.evict(pod, uid, grace).await) };
         // A deadlocked pod counts as ready, and the election may need it.
         let is_needed = cause.deposes() || (*cause == Cause::Deadlocked && !self.state.roles.is_led());
         let is_overruled =
@@ -145,7 +142,7 @@ impl Actor<'_> {
         let (has_ended, reason, verb) =
             match evicted.filter(|evicted| !evicted.as_ref().is_err_and(is_overruled)) {
                 Some(evicted) => (evicted?, EventReason::PodEvicted, "Evicted"),
-                None => (self.delete(pod, uid).await?, EventReason::PodDeleted, "Deleted"),
+                None => (self.delete(pod, uid, grace).await?, EventReason::PodDeleted, "Deleted"),
             };
         if has_ended {
             if cause.restarts() {
@@ -153,11 +150,6 @@ impl Actor<'_> {
             }
             let whose = if cause.deposes() { " of the primary" } else { "" };
             self.tell(pod, reason, format!("{verb} pod {pod}{whose}: {cause}")).await;
-            if *cause == Cause::Deadlocked
-                && let Err(error) = self.pods().delete(pod, &only(uid).grace_period(DEADLOCKED_GRACE)).await
-            {
-                tracing::debug!(%error, pod, "a deadlocked pod keeps its grace period");
-            }
         }
         Ok(has_ended)
     }
@@ -246,7 +238,7 @@ impl Actor<'_> {
         if let Some((key, claim)) = volumes::data_claim(self.shard, self.cx, pod) {
             self.cx.applier.delete(&ApiResource::erase::<PersistentVolumeClaim>(&()), &key, &claim).await?;
         }
-        let has_ended = self.delete(pod, uid).await?;
+        let has_ended = self.delete(pod, uid, None).await?;
         self.cx.metrics.repaired(RepairKind::Replaced);
         tracing::warn!(pod, "recreating a lost instance");
         let note = format!(
@@ -311,13 +303,15 @@ impl Actor<'_> {
     }
 
     /// Evicts the pod with this uid, if its disruption budget allows. Returns true if it terminates because of this call.
-    async fn evict(&self, pod: &str, uid: &str) -> Result<bool, Trouble> {
-        terminates(pod, client::evict(&self.pods(), pod, uid).await)
+    async fn evict(&self, pod: &str, uid: &str, grace: Option<u32>) -> Result<bool, Trouble> {
+        terminates(pod, client::evict(&self.pods(), pod, uid, grace).await)
     }
 
     /// Deletes the pod with this uid. Returns true if it terminates because of this call.
-    async fn delete(&self, pod: &str, uid: &str) -> Result<bool, Trouble> {
-        terminates(pod, self.pods().delete(pod, &only(uid)).await.map(drop))
+    async fn delete(&self, pod: &str, uid: &str, grace: Option<u32>) -> Result<bool, Trouble> {
+        let preconditions = Some(Preconditions { uid: Some(uid.to_owned()), resource_version: None });
+        let options = DeleteParams { preconditions, grace_period_seconds: grace, ..DeleteParams::default() };
+        terminates(pod, self.pods().delete(pod, &options).await.map(drop))
     }
 
     fn pods(&self) -> Api<Pod> {

@@ -114,6 +114,7 @@ async fn no_budget_keeps_a_deadlocked_pod_of_a_shard_without_a_primary() {
     run_engine(Engine::new(&Scope::All, dependencies(server.client(), Fixed(roles))), async {
         tokio::time::sleep(Duration::from_mins(2)).await;
         assert_eq!((server.get("pods", "shop", &deadlocked), server.count("pods", "shop")), (None, 2));
+        assert_eq!(server.graces(), [Some(1); 2], "the refused eviction, and the deletion");
     })
     .await;
 }

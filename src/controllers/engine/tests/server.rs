@@ -39,6 +39,8 @@ struct State {
     reads: BTreeMap<Key, usize>,
     /// The notes of the published Events, by reason.
     notes: BTreeMap<String, Vec<String>>,
+    /// The grace periods in the requests that evict or delete a pod.
+    graces: Vec<Option<i64>>,
 }
 
 /// Events for the watches of a resource. Each watch continues where the previous one ended.
@@ -159,6 +161,11 @@ impl Server {
         )
     }
 
+    /// The grace periods in all requests that evict or delete a pod.
+    pub fn graces(&self) -> Vec<Option<i64>> {
+        self.state().graces.clone()
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap()
     }
@@ -199,6 +206,9 @@ impl Server {
         };
         let mut state = self.state();
         let (key, is_eviction) = (target.key(name), target.subresource.as_deref() == Some("eviction"));
+        if is_eviction || (head.method == Method::DELETE && target.resource == "pods") {
+            state.graces.push(body.get("deleteOptions").unwrap_or(&body)["gracePeriodSeconds"].as_i64());
+        }
         match head.method {
             Method::GET => {
                 *state.reads.entry(key.clone()).or_default() += 1;
