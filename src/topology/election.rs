@@ -8,13 +8,14 @@ use k8s_openapi::jiff;
 use multigres_crds::v1alpha1::DurabilityPolicy;
 use multigres_planner::roles::Vacancy;
 use multigres_planner::succession::{Voter, confirm, successor};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::cohort::CohortLeader;
 use super::handover::DirectClients;
 use super::proto::multigres::ShardRule;
+use super::registered::Pooler;
 use super::roles::{ObservedPooler, half_promoted, newest_rule, vacancy, with_third_voter};
-use super::term::{Term, tell};
+use super::term::{MONITOR_ROUND, Term, tell};
 use super::votes::Electorate;
 
 /// Longest time for which an election waits for the instances without a vote, which the operator otherwise tells later.
@@ -68,7 +69,16 @@ pub async fn elect(
         clients.lead_to(Some(chosen)).await;
         Ok(Some(chosen.clone()))
     };
-    tokio::join!(serves, tell(next, &recruited), timeout(OTHERS, tell(next, &others))).0
+    let was_promoted =
+        |pooler: &&Pooler| poolers.iter().any(|seen| seen.record().id == pooler.id && seen.is_promoted());
+    let (demoted, standbys): (Vec<_>, Vec<_>) = recruited.iter().copied().partition(was_promoted);
+    let rewind = async {
+        if demoted.iter().any(|pooler| pooler.id != primary.id) {
+            sleep(MONITOR_ROUND).await;
+            tell(next, &demoted).await;
+        }
+    };
+    tokio::join!(serves, tell(next, &standbys), rewind, timeout(OTHERS, tell(next, &others))).0
 }
 
 /// The rule that the election ends, if it is still needed.

@@ -19,7 +19,7 @@ use super::proto::multigres::Id;
 use super::registered::Pooler;
 use super::roles::{ObservedPooler, cohort_leader};
 use super::sql;
-use super::term::{DEMOTION, POLL, RECRUITMENT, Term, tell, voter};
+use super::term::{DEMOTION, MONITOR_ROUND, POLL, RECRUITMENT, Term, tell, voter};
 use crate::times::BOUND;
 
 /// Longest time for which a handover waits for the replay of the standbys. PostgreSQL cancels a query that holds it up
@@ -27,8 +27,6 @@ use crate::times::BOUND;
 const REPLAY: Duration = Duration::from_secs(45);
 /// Lag of a standby with which a handover may begin.
 const LAG: Duration = Duration::from_secs(2);
-/// Time for the monitor of a demoted pooler to end its last round. A rewind during a round deadlocks the pooler.
-const MONITOR_ROUND: Duration = Duration::from_secs(1);
 /// Usual time until the nodes know that a Service leads to no pod.
 const CLOSING: Duration = Duration::from_millis(300);
 /// Ends the sessions of logical replication. PostgreSQL would not shut down before they have confirmed all changes. If a

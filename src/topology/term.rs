@@ -28,6 +28,8 @@ const PROPOSE: &str = "/consensus.MultiPoolerConsensus/Propose";
 
 /// Longest duration of a primary's drain and restart. A pooler aborts each step when its caller stops waiting.
 pub const DEMOTION: Duration = Duration::from_mins(2);
+/// Time for the monitor of a demoted pooler to end its last round. A rewind during a round deadlocks the pooler.
+pub const MONITOR_ROUND: Duration = Duration::from_secs(1);
 /// Longest time for which a standby replays its last WAL.
 pub const RECRUITMENT: Duration = Duration::from_secs(20);
 /// Interval at which a standby is asked while clients wait for it.
