@@ -102,6 +102,8 @@ pub struct PoolerState {
     pub hidden_fault: Option<HiddenFault>,
     /// True if it accepts calls, but waits for a lock of its own in each.
     pub is_locked_up: bool,
+    /// True if another instance is the primary, but this one still runs as such, or has locked up before its rewind.
+    pub is_deposed: bool,
     /// True if it answers only to the names of a later version of Multigres.
     pub is_of_other_version: bool,
     /// True if it has data, but PostgreSQL does not run.

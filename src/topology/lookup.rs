@@ -13,6 +13,8 @@ use super::{Access, Error};
 
 /// The root of a cell that only makes the gateways connect again.
 pub(super) const NO_ROOT: &str = ".";
+/// Part of the root of such a cell in an external etcd.
+pub(super) const TEMPORARY: &str = "/~reconnect/";
 
 impl Access {
     pub(super) async fn cell(&self, name: &str) -> Result<Self, Error> {
@@ -25,7 +27,7 @@ impl Access {
 
     pub(super) async fn cells(&self) -> Result<Vec<Cell>, Error> {
         let mut cells: Vec<Cell> = self.list("cells", "/Cell").await?;
-        cells.retain(|cell| cell.root != NO_ROOT);
+        cells.retain(|cell| cell.root != NO_ROOT && !cell.root.contains(TEMPORARY));
         Ok(cells)
     }
 

@@ -11,7 +11,7 @@ use super::cohort::CohortLeader;
 use super::poolers::LoginFailure;
 use super::proto::multigres::{Status, StatusResponse};
 use super::registered::Pooler;
-use super::roles::{ObservedPooler, cohort_leader, roles, vacancy};
+use super::roles::{ObservedPooler, cohort_leader, leader, roles, vacancy};
 use super::{Access, Client, Error, announcement, poolers, sql};
 
 /// True if an instance hears neither a primary nor a synchronous standby. The pooler of a primary writes a heartbeat each second.
@@ -81,13 +81,19 @@ pub async fn observe_without(
         observed.is_unannounced = unknown.as_deref() == Some(observed.record().pod());
     }
     let is_vacant = vacancy(&poolers, shard.durability_policy).is_some();
-    Ok((join_all(poolers.into_iter().map(|observed| ask_further(observed, is_vacant))).await, unseen))
+    let primary = leader(&poolers).cloned();
+    let further = poolers.into_iter().map(|observed| {
+        // A voter that is cut off from its primary still claims to stream for a minute.
+        let lags = !observed.record().is_reader()
+            && primary.as_ref().is_some_and(|primary| observed.lag(primary) > 0);
+        ask_further(observed, is_vacant || lags)
+    });
+    Ok((join_all(further).await, unseen))
 }
 
-/// Asks an instance what its status does not tell: if it still hears others although the primary seems to have failed, or
-/// why it does not stream.
-async fn ask_further(observed: ObservedPooler, is_vacant: bool) -> ObservedPooler {
-    if is_vacant && (observed.streams() || observed.is_promoted()) {
+/// Asks an instance what its status does not tell: if it still hears others although it `may_be_cut_off`, or why it does not stream.
+async fn ask_further(observed: ObservedPooler, may_be_cut_off: bool) -> ObservedPooler {
+    if may_be_cut_off && (observed.streams() || observed.is_promoted()) {
         let is_quiet = sql::confirms(observed.record(), IS_QUIET).await;
         return ObservedPooler { is_quiet, ..observed };
     }

@@ -88,7 +88,8 @@ fn initialized(poolers: &[ObservedPooler], unseen: &[String]) -> Truth {
 }
 
 /// True if enough standbys acknowledge the primary's writes. Except with `AT_LEAST_1`, a commit needs a second copy from a
-/// member of the cohort. Unknown if a living member does not stream yet, because it may have just started.
+/// member of the cohort. Unknown if a living member does not stream yet, because it may have just started, or if its
+/// stream has fallen silent.
 fn acknowledged(leader: &ObservedPooler, poolers: &[ObservedPooler], durability: DurabilityPolicy) -> Truth {
     let id = leader.id();
     let counts = |member: &&Id| **member != id && (durability.is_met_in(1) || member.cell != id.cell);
@@ -99,7 +100,7 @@ fn acknowledged(leader: &ObservedPooler, poolers: &[ObservedPooler], durability:
     }
     let seen = |member: &Id| poolers.iter().find(|observed| observed.id() == *member);
     let others: Vec<Option<&ObservedPooler>> = cohort.iter().filter(counts).map(seen).collect();
-    if others.iter().flatten().any(|other| other.streams() && !other.is_astray(leader)) {
+    if others.iter().flatten().any(|other| other.streams() && !other.is_quiet && !other.is_astray(leader)) {
         return Truth::True;
     }
     // While members join and leave, the rule may be empty for a moment.
@@ -116,7 +117,7 @@ pub fn cohort_leader(poolers: &[ObservedPooler]) -> Option<CohortLeader<'_>> {
 
 /// The pooler that names itself as the primary in the newest term that any pooler knows. A replaced primary names
 /// itself only in an older term.
-fn leader(poolers: &[ObservedPooler]) -> Option<&ObservedPooler> {
+pub fn leader(poolers: &[ObservedPooler]) -> Option<&ObservedPooler> {
     let number = |observed: &ObservedPooler| observed.rule()?.rule_number;
     let newest = poolers.iter().filter_map(number).max()?;
     let candidates = poolers.iter().filter(|observed| observed.claims_to_lead());
@@ -154,6 +155,7 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
             locked_out: observed.login_failure == Some(LoginFailure::WrongPassword),
             hidden_fault: observed.hidden_fault(),
             is_locked_up: observed.is_locked_up,
+            is_deposed: leader.is_some() && role == Role::Standby && observed.may_have_writers(),
             is_of_other_version: observed.is_of_other_version,
             stopped: observed.status().is_some_and(Status::is_stopped),
             is_recovering: observed.status().is_some_and(Status::is_stopped)

@@ -2,6 +2,7 @@
 
 mod boundary;
 mod members;
+mod reconnect;
 
 use std::net::{IpAddr, Ipv4Addr, TcpListener};
 use std::path::Path;
@@ -329,7 +330,7 @@ async fn nothing_is_called_or_known_unless_the_topology_is_online() -> anyhow::R
             topology.backups.mark_backups(&access, &shard).await.err(),
             access.register_pooler(&shard, "c-9.ns.svc.localhost".to_owned()).await.err(),
             access.remove_pooler(&shard, &id).await.err(),
-            access.reconnect_gateways(&id).await.err(),
+            access.reconnect_gateways(&id, async { Ok(Vec::new()) }).await.err(),
             access.archiver(&id).await.err(),
         ];
         assert!(errors.iter().all(|error| matches!(error, Some(Error::Absent))), "{errors:?}");

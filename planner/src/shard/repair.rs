@@ -27,6 +27,9 @@ use crate::times::LOST_AFTER;
 const CATCH_UP_TIMEOUT: Duration = Duration::from_hours(6);
 /// Time after which a pooler that is locked up counts as deadlocked. It holds the lock while it closes its connections.
 const DEADLOCKED_AFTER: Duration = Duration::from_secs(20);
+/// The same for a deposed primary, for which a second observation suffices. Its pod serves nobody, and the gateways end the
+/// statements that would make it slow to close its connections.
+const DEPOSED_DEADLOCKED_AFTER: Duration = Duration::from_secs(3);
 /// Time after which an instance is restarted again, if it has not followed in the meantime.
 const RESTART_AGAIN: Duration = Duration::from_mins(10);
 /// Time after which a rewind is tried again.
@@ -225,12 +228,13 @@ pub(super) fn left_to_a_person(shard: &ShardState, memory: &ShardMemory) -> Opti
 
 /// Proposes to restart a deadlocked pooler. A handover or a rewind may be waiting for it.
 pub(super) fn of_deadlocked(shard: &ShardState, ShardMemory { losses, .. }: &ShardMemory) -> Option<Action> {
-    let is_due = |pod: &&Pod| {
+    let is_due = |(pod, member): &(&Pod, &PoolerState)| {
+        let patience = if member.is_deposed { DEPOSED_DEADLOCKED_AFTER } else { DEADLOCKED_AFTER };
         let locked_up = losses.absences.get(&pod.uid).and_then(|absence| absence.locked_up);
-        locked_up.is_some_and(|since| shard.now.since(since) >= DEADLOCKED_AFTER)
+        locked_up.is_some_and(|since| shard.now.since(since) >= patience)
             && may_go(shard, &pod.name, Purpose::Revive).is_ok()
     };
-    not_following(shard).map(|(pod, _)| pod).find(is_due).map(|pod| Action::end(pod, Cause::Deadlocked))
+    not_following(shard).find(is_due).map(|(pod, _)| Action::end(pod, Cause::Deadlocked))
 }
 
 /// Proposes a remedy, if an instance needs one.

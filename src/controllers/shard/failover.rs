@@ -6,6 +6,7 @@ use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::{Roles, Vacancy};
 
 use super::Context;
+use super::gateway_connections::gateways;
 use super::memory::Task;
 use super::routes::PrimaryService;
 use super::task::Running;
@@ -35,7 +36,7 @@ pub async fn elect(
         let result = cx.topology.consensus.elect(&global, &shard.spec, &order, &clients).await;
         // This ends the statements that wait for the lost primary. After a failure, the next pass does it.
         if let (Ok(Some(_)), Some(lost)) = (&result, lost) {
-            drop(global.reconnect_gateways(&lost).await);
+            drop(global.reconnect_gateways(&lost, gateways(shard, cx)).await);
         }
         drop(running);
         if let Err(why) = result {

@@ -3,25 +3,35 @@
 //! Nobody closes their connections to the former address, and gateways of Multigres v0.1.0 send no keepalives. So they would
 //! use them until the kernel gives up, after about 15 minutes, and could not reach the pooler even as the primary.
 //! A new connection also ends the pauses of up to two minutes between their attempts to reach it.
+//!
+//! The same ends the statements in a deposed primary. They wait for standbys, and its pooler can deadlock while it waits for them.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
+use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
+use multigres_crds::labels::{self, Component};
 use multigres_crds::v1alpha1::MultiShard;
-use multigres_planner::roles::Roles;
+use multigres_planner::roles::{PoolerState, Roles};
 
 use super::Context;
-use crate::controllers::child::topology;
+use crate::build::ports::GATEWAY_POSTGRES;
+use crate::controllers::child::{pods, topology};
 use crate::observe::ObjectKey;
+use crate::topology::Error;
 
 /// Number of passes in which the gateways are told about a loss. One whose member of etcd has died with the same node hears
 /// nothing until it has found another.
 const DROPS: usize = 8;
 
-/// The poolers that were lost, by their pods.
+/// The poolers that were lost or deposed.
 #[derive(Default)]
-pub struct Lost(BTreeMap<String, Loss>);
+pub struct Lost {
+    by_pod: BTreeMap<String, Loss>,
+    /// True once the calls of an earlier operator are known to be finished.
+    is_tidy: bool,
+}
 
 struct Loss {
     address: IpAddr,
@@ -39,14 +49,14 @@ impl Lost {
         for (pod, member) in &roles.members {
             let Some(address) = address(pod) else { continue };
             let is_standby = roles.is_led() && roles.primary.as_ref() != Some(pod);
-            if member.is_lost {
-                let loss = self.0.entry(pod.clone()).or_insert(Loss { address, drops: 0 });
+            if holds_statements(member) {
+                let loss = self.by_pod.entry(pod.clone()).or_insert(Loss { address, drops: 0 });
                 due.extend((is_standby && loss.drops < DROPS).then(|| pod.clone()));
-            } else if let Some(loss) = self.0.get(pod).filter(|_| member.role.is_some()) {
+            } else if let Some(loss) = self.by_pod.get(pod).filter(|_| member.role.is_some()) {
                 if loss.drops > 0 || loss.address != address {
                     due.push(pod.clone());
                 } else {
-                    self.0.remove(pod);
+                    self.by_pod.remove(pod);
                 }
             }
         }
@@ -54,16 +64,54 @@ impl Lost {
     }
 
     /// Notes that the gateways were told.
-    fn note(&mut self, pod: &str, is_lost: bool) {
-        match self.0.get_mut(pod) {
-            Some(loss) if is_lost => loss.drops += 1,
-            _ => drop(self.0.remove(pod)),
+    fn note(&mut self, pod: &str, member: &PoolerState) {
+        match self.by_pod.get_mut(pod) {
+            Some(loss) if holds_statements(member) => loss.drops += 1,
+            _ => drop(self.by_pod.remove(pod)),
         }
+    }
+}
+
+fn holds_statements(member: &PoolerState) -> bool {
+    member.is_lost || member.is_deposed
+}
+
+/// The addresses at which the running gateways of a shard's cluster accept clients.
+pub async fn gateways(shard: &MultiShard, cx: &Context) -> Result<Vec<SocketAddr>, Error> {
+    let cluster = [(labels::CLUSTER.to_owned(), shard.spec.cluster.clone())].into();
+    let components = [Component::MultiGateway, Component::UnitGateway].map(Component::as_str);
+    let pods = pods::list(cx, shard.namespace_str(), cluster).await;
+    let pods = pods.ok_or_else(|| Error::Unreachable {
+        address: "the API server".to_owned(),
+        why: String::new(),
+        sent: true,
+    })?;
+    Ok(pods
+        .into_iter()
+        .filter(|pod| {
+            pod.labels().get(labels::COMPONENT).is_some_and(|own| components.contains(&own.as_str()))
+        })
+        .filter_map(|pod| pod.status.filter(|status| status.phase.as_deref() == Some("Running"))?.pod_ip)
+        .filter_map(|ip| Some(SocketAddr::new(ip.parse().ok()?, GATEWAY_POSTGRES.try_into().ok()?)))
+        .collect())
+}
+
+/// Finishes the calls in which an earlier operator has ended.
+async fn tidy(shard: &MultiShard, cx: &Context, roles: &Roles) {
+    if shard.spec.paused || !roles.is_led() || cx.memory.with(shard, |known| known.lost.is_tidy) {
+        return;
+    }
+    let Ok(global) = topology::of_shard(shard, cx).await else { return };
+    let poolers: Vec<_> = roles.members.values().map(|member| &member.id).collect();
+    match global.finish_reconnecting(&poolers).await {
+        Ok(()) | Err(Error::Absent) => cx.memory.with(shard, |known| known.lost.is_tidy = true),
+        Err(error) => tracing::debug!(%error, "a temporary cell may be left"),
     }
 }
 
 /// Tells the gateways about the poolers that are lost, or have returned. After a failure, the next pass repeats it.
 pub async fn announce(shard: &MultiShard, cx: &Context, roles: &Roles) {
+    tidy(shard, cx, roles).await;
     let address = |pod: &str| {
         cx.objects
             .get(&ObjectKey::new("Pod", shard.namespace_str(), pod))
@@ -75,8 +123,8 @@ pub async fn announce(shard: &MultiShard, cx: &Context, roles: &Roles) {
     let due = cx.memory.with(shard, |known| known.lost.due(roles, address));
     for pod in due.iter().filter(|_| !shard.spec.paused) {
         let Ok(global) = topology::of_shard(shard, cx).await else { return };
-        match global.reconnect_gateways(&roles.members[pod].id).await {
-            Ok(()) => cx.memory.with(shard, |known| known.lost.note(pod, roles.members[pod].is_lost)),
+        match global.reconnect_gateways(&roles.members[pod].id, gateways(shard, cx)).await {
+            Ok(()) => cx.memory.with(shard, |known| known.lost.note(pod, &roles.members[pod])),
             Err(error) => tracing::warn!(%error, pod, "the gateways were not told to connect again"),
         }
     }
@@ -85,7 +133,7 @@ pub async fn announce(shard: &MultiShard, cx: &Context, roles: &Roles) {
 #[cfg(test)]
 mod tests {
     use multigres_crds::v1alpha1::Truth;
-    use multigres_planner::roles::{PoolerState, Role};
+    use multigres_planner::roles::Role;
 
     use super::*;
 
@@ -93,6 +141,7 @@ mod tests {
     fn gateways_drop_a_lost_standby_and_connect_again_to_a_returned_pooler() {
         let answers = || PoolerState { role: Some(Role::Standby), ..PoolerState::default() };
         let lost = || PoolerState { is_lost: true, ..PoolerState::default() };
+        let deposed = PoolerState { is_deposed: true, ..answers() };
         let ended = PoolerState::default;
         // The passes in which the gateways are told, if no other primary serves, and if one does.
         for (history, unreplaced, replaced) in [
@@ -102,6 +151,7 @@ mod tests {
                 vec![0, 2, 3],
             ),
             (vec![(lost(), Some(1)), (lost(), Some(2))], vec![], vec![0, 1]),
+            (vec![(deposed, Some(1)), (answers(), Some(1))], vec![], vec![0, 1]),
             (vec![(lost(), Some(1)); DROPS + 2], vec![], (0..DROPS).collect()),
             (vec![(lost(), Some(1)), (answers(), Some(1)), (answers(), Some(2))], vec![], vec![0, 1]),
             (
@@ -131,7 +181,7 @@ mod tests {
             let due = memory.due(&roles, |_| address);
             assert_eq!(memory.due(&roles, |_| address), due, "a failed call is repeated");
             for pod in due {
-                memory.note(&pod, member.is_lost);
+                memory.note(&pod, member);
                 passes.push(pass);
             }
         }

@@ -101,6 +101,11 @@ impl ObservedPooler {
         })
     }
 
+    /// True if it is registered as a primary, and statements of the gateways may still wait in it.
+    pub(super) fn may_have_writers(&self) -> bool {
+        self.record.r#type() == PoolerType::Primary && (self.is_promoted() || self.is_locked_up)
+    }
+
     /// True if its promotion has ended before its rule was written, or has not got that far yet. It stays registered as a
     /// primary even after it was recruited again.
     fn is_half_promoted(&self) -> bool {
@@ -136,8 +141,13 @@ impl ObservedPooler {
 
     /// True if it is known to have too much of a primary's WAL left to replay for a handover.
     pub fn is_behind(&self, primary: &Self) -> bool {
+        self.lag(primary) > MAX_LAG
+    }
+
+    /// The bytes of a primary's WAL that it is known to have left to replay.
+    pub fn lag(&self, primary: &Self) -> u64 {
         let positions = primary.position().zip(lsn(self.replayed()));
-        positions.is_some_and(|(written, replayed)| written.lsn.saturating_sub(replayed) > MAX_LAG)
+        positions.map_or(0, |(written, replayed)| written.lsn.saturating_sub(replayed))
     }
 
     /// The host that it is configured to follow. Empty if there is none.

@@ -232,9 +232,12 @@ fn a_primary_serves_writes_if_a_standby_acknowledges_them() {
     let (primary, follows) = (|| says("a", "a", 3, 1), |name| says(name, "a", 3, 1));
     let (silent, ended) =
         (|name| silent(name, PoolerType::Replica), |name| silent(name, PoolerType::Drained));
+    let quiet = |name| ObservedPooler { is_quiet: true, ..follows(name) };
     for (case, followers, serving) in [
         ("one of them follows", vec![stopped("b"), follows("c")], True),
         ("nobody is seen to follow", vec![stopped("b"), stopped("c")], Unknown),
+        ("one stream is silent", vec![quiet("b"), follows("c")], True),
+        ("all streams are silent", vec![quiet("b"), quiet("c")], Unknown),
         ("nobody else lives", vec![ended("b"), ended("c")], False),
         ("one follows, and does not count", vec![ended("b"), ended("c"), follows("d")], False),
         ("one may follow", vec![stopped("b"), silent("c")], Unknown),
@@ -312,6 +315,24 @@ fn members_show_faults_that_orchestrators_do_not_notice() {
             assert_eq!((member.locked_out, member.hidden_fault), (locked_out, fault), "{pod}");
             assert_eq!(roles.hidden_fault(), fault.filter(|_| pod == "a"), "{pod}");
         }
+    }
+}
+
+#[test]
+fn a_primary_is_deposed_from_the_election_of_another_until_its_demotion() {
+    let locked_up = |name, r#type| ObservedPooler { is_locked_up: true, ..silent(name, r#type) };
+    let former = || ObservedPooler { record: record("b", PoolerType::Primary), ..says("b", "b", 2, 0) };
+    let demoted = with_status(former(), |status| status.set_postgres_status(PostgresStatus::Standby));
+    for (what, pooler, expected) in [
+        ("it still runs", former(), vec!["pod-b"]),
+        ("it is locked up", locked_up("b", PoolerType::Primary), vec!["pod-b"]),
+        ("it has handed over", demoted, vec![]),
+        ("it was a standby", locked_up("b", PoolerType::Replica), vec![]),
+        ("it has no successor", locked_up("a", PoolerType::Primary), vec![]),
+    ] {
+        let members = roles(&but(pooler), [], AtLeast2).members;
+        let deposed: Vec<_> = members.keys().filter(|pod| members[*pod].is_deposed).collect();
+        assert_eq!(deposed, expected, "{what}");
     }
 }
 

@@ -2,25 +2,30 @@
 
 mod combined;
 mod copies;
+mod deposed;
 mod faults;
 mod superuser;
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use kube::ResourceExt;
 use serde_json::json;
 use tokio::time::sleep;
 
 pub use combined::combined_faults_lose_no_write;
 pub use copies::{a_new_copy_hides_no_write, the_last_volume_wins};
+pub use deposed::{
+    a_deadlocked_primary_is_replaced, a_deposed_primary_holds_up_no_statement,
+    kept_sessions_leave_a_silent_primary, silence_the_primary,
+};
 pub use superuser::{NAMESPACE, an_updated_cluster_gets_the_superuser, poolers_have_their_own_superuser};
 
 use super::backups;
 use super::failover::{another_primary, without_pod};
 use super::handover::request;
 use crate::bench::{Bench, operator_addresses};
-use crate::cluster::{Cluster, Seen, is_ready, patiently};
+use crate::cluster::{Cluster, Seen, is_ready};
 use crate::consensus::Consensus;
 use crate::history::Clients;
 use crate::patients::Patients;
@@ -226,52 +231,6 @@ pub async fn an_abandoned_timeline_is_left_behind(bench: &mut Bench) -> anyhow::
 
 async fn until_backed_up(cluster: &Cluster) -> anyhow::Result<()> {
     cluster.until("BackedUp is True", |seen| seen.is("BackedUp", "True")).await.map(drop)
-}
-
-/// Sessions that never time out write again while the former primary is still silent. It has WAL that nobody else has,
-/// which its rewind keeps and reports.
-pub async fn kept_sessions_leave_a_silent_primary(bench: &mut Bench) -> anyhow::Result<()> {
-    const OWN_WAL: &str =
-        "set synchronous_commit = local; select pg_logical_emit_message(true, 'own', 'own')";
-    let trial = Trial::begin(bench, "the primary's network dies").await?;
-    let (cluster, former) = (trial.cluster, trial.pod(Primary).to_owned());
-    let (segments, events) = (kept_segments(cluster, &former).await?, discards(cluster).await?);
-    let clients = trial.clients().await?;
-    trial.run(&[Writes]).await?;
-    let began = Instant::now();
-    trial.run(&[Silence(Primary)]).await?;
-    trial.sql(Primary, OWN_WAL).await?;
-    another_primary(cluster, &former).await?;
-    trial.run(&[Writes]).await?;
-    let steady = clients.until_steady(&PATIENT).await;
-    report_pauses(&cluster.report, &clients, began);
-    steady.context("kept sessions wait for the former primary")?;
-    trial.end_after(&[]).await?;
-    let anomalies = clients.anomalies().await?;
-    ensure!(anomalies.is_empty(), "{anomalies:?}");
-
-    let kept = kept_segments(cluster, &former).await?;
-    ensure!(kept.lines().any(|path| !segments.contains(path)), "the rewind of {former} has kept no WAL");
-    patiently(|| async {
-        let all = discards(cluster).await?;
-        let is_reported = all.lines().any(|event| event.contains("/data/rewound") && !events.contains(event));
-        ensure!(is_reported, "no new Event says where the discarded WAL is: {all}");
-        Ok(())
-    })
-    .await
-}
-
-/// The paths of the WAL segments that rewinds have kept.
-async fn kept_segments(cluster: &Cluster, pod: &str) -> anyhow::Result<String> {
-    const LIST: &str = "find /data/rewound/*/ -type f -size +0 | grep -E '/[0-9A-F]{24}$' || true";
-    cluster.shell_beside_postgres(pod, LIST).await
-}
-
-/// The versions and messages of the shard's Events about discarded WAL.
-async fn discards(cluster: &Cluster) -> anyhow::Result<String> {
-    const WHICH: &str = "reason=WalDiscarded,involvedObject.kind=MultiShard";
-    const LINES: &str = r#"jsonpath={range .items[*]}{.metadata.resourceVersion} {.message}{"\n"}{end}"#;
-    cluster.kubectl(&["get", "events", "--field-selector", WHICH, "-o", LINES]).await
 }
 
 fn report_pauses(report: &Report, clients: &Clients, from: Instant) {

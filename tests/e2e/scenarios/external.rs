@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use testbed::{Kubectl, Node};
 use tokio::time::{sleep, timeout};
 
+use super::elections::silence_the_primary;
 use crate::bench::{Bench, delete_namespace};
 use crate::cluster::{Cluster, Manifest, PATIENCE};
 use crate::episode::Episode;
@@ -51,6 +52,7 @@ pub async fn the_full_form_runs_on_external_topologies(bench: &mut Bench) -> any
     let of_poolers = keys.iter().filter(|key| key.starts_with("/multigres/us-east-1/poolers/")).count();
     ensure!(of_poolers == 2, "in the cell's own topology: {keys:?}");
     Episode::begin(&cluster, "online with external topologies").disrupting_none().end(&cluster).await?;
+    silence_the_primary(&cluster, &bench.node).await?;
 
     cluster.show(&["delete", "multigrescluster", cluster.manifest.cluster]).await?;
     let removed = async {

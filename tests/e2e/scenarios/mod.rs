@@ -156,6 +156,8 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(elections::an_unannounced_term_is_replaced, "No pooler announces the primary"),
     scenario!(elections::an_abandoned_timeline_is_left_behind, "The archive has an abandoned timeline"),
     scenario!(elections::kept_sessions_leave_a_silent_primary, "The primary's network dies"),
+    scenario!(elections::a_deposed_primary_holds_up_no_statement, "Statements wait in a deposed primary"),
+    scenario!(elections::a_deadlocked_primary_is_replaced, "A deposed primary has an open transaction"),
     soak!(elections::combined_faults_lose_no_write, "Random faults are combined"),
     scenario!(elections::an_updated_cluster_gets_the_superuser, "A cluster is updated to revision 7"),
     scenario!(clients::clients_reach_postgresql_directly, "Direct access, and long transactions"),

@@ -70,6 +70,19 @@ fn a_deadlocked_pooler_is_restarted_although_a_task_waits_for_it() {
 }
 
 #[test]
+fn a_deposed_primary_is_replaced_as_soon_as_it_stays_locked_up() {
+    for (locked_for, expected) in [(3, ""), (4, "3: restart a-0")] {
+        let mut passes = lost(|shard| {
+            *shard.member("a-0") =
+                PoolerState { is_locked_up: true, is_deposed: true, ..PoolerState::default() };
+        });
+        assert_eq!(passes.during(0..locked_for), expected);
+        passes.shard.member("a-0").is_locked_up = false;
+        assert_eq!(passes.during(locked_for..30), "");
+    }
+}
+
+#[test]
 fn a_pooler_that_rewinds_its_instance_itself_is_not_asked_again() {
     let mut passes = recreatable(|_| {});
     assert_eq!(passes.during(0..61), "60: rewind a-0");

@@ -101,6 +101,11 @@ pub struct Trial<'a> {
 impl<'a> Trial<'a> {
     pub async fn begin(bench: &'a mut Bench, what: &str) -> anyhow::Result<Self> {
         let (cluster, node) = bench.cluster().await?;
+        Self::of(cluster, node, what).await
+    }
+
+    /// A trial of another cluster than the shared one.
+    pub async fn of(cluster: &'a Cluster, node: &'a Node, what: &str) -> anyhow::Result<Self> {
         let seen = cluster.ready().await?;
         let mut pods: Vec<String> = seen.pods.iter().map(ResourceExt::name_any).collect();
         pods.sort_by_key(|pod| seen.primary() != Some(pod.as_str()));
