@@ -4,6 +4,8 @@
 //! revision 1. Each later file contains the digests of the same clusters at one revision. It is written when this
 //! revision is released, and never changes.
 
+mod stored;
+
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::fs;
@@ -13,10 +15,9 @@ use multigres_crds::revision::{FIRST, NEWEST, REVISION_5};
 use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_operator::build::{Environment, render};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
-
-const REVISION_1: &str = include_str!("revision-1.jsonl");
 
 /// Digests of pod templates, by kind and name.
 type Digests = BTreeMap<String, String>;
@@ -74,17 +75,16 @@ fn digests(cluster: &MultigresCluster, revision: Option<i32>) -> Digests {
 }
 
 fn clusters() -> Vec<Recorded> {
-    REVISION_1.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    lines("revision", FIRST)
 }
 
-/// The file with the digests of a revision.
-fn file(revision: i32) -> PathBuf {
-    [env!("CARGO_MANIFEST_DIR"), "tests/revisions", &format!("revision-{revision}.jsonl")].iter().collect()
+/// The file of a revision in a series.
+fn file(series: &str, revision: i32) -> PathBuf {
+    [env!("CARGO_MANIFEST_DIR"), "tests/revisions", &format!("{series}-{revision}.jsonl")].iter().collect()
 }
 
-/// The digests of all clusters at a revision.
-fn recorded(revision: i32) -> Vec<Digests> {
-    let file = file(revision);
+fn lines<T: DeserializeOwned>(series: &str, revision: i32) -> Vec<T> {
+    let file = file(series, revision);
     let text = fs::read_to_string(&file).unwrap_or_else(|error| {
         panic!("{}: {error}. Record it in the last commit without a newer revision.", file.display())
     });
@@ -106,8 +106,8 @@ fn the_pod_templates_of_a_revision_never_change() {
     check(None, &previous);
     check(Some(FIRST), &previous);
     for revision in FIRST + 1..=NEWEST {
-        let next = if revision < NEWEST || file(revision).exists() {
-            let next = recorded(revision);
+        let next = if revision < NEWEST || file("revision", revision).exists() {
+            let next = lines("revision", revision);
             check(Some(revision), &next);
             next
         } else {
@@ -132,7 +132,8 @@ fn record_the_newest_revision() {
         let digests = digests(&recorded.cluster, Some(NEWEST));
         serde_json::to_string(&digests).unwrap() + "\n"
     });
-    let file = file(NEWEST);
+    let file = file("revision", NEWEST);
     assert!(!file.exists(), "{} is never recorded again", file.display());
     fs::write(file, lines.collect::<String>()).unwrap();
+    stored::record();
 }
