@@ -1,5 +1,6 @@
 //! Generates the alerts of the chart, and their runbooks.
 
+use std::collections::BTreeMap;
 use std::io;
 
 use multigres_planner::Reason;
@@ -27,7 +28,11 @@ struct Alert {
     /// The first command to run.
     command: String,
     /// Possible damage.
+    #[serde(default)]
     risk: String,
+    /// The `risk` of each reason, in an alert with `REASON` in its name.
+    #[serde(default)]
+    risks: BTreeMap<String, String>,
     /// Causes, and what to do about them.
     remedy: String,
     /// Sign that the problem is solved.
@@ -49,6 +54,7 @@ fn for_each_reason(alert: Alert) -> Vec<Alert> {
     }
     let about = |reason: Reason| {
         let mut alert = alert.clone();
+        alert.risk = alert.risks.remove(reason.as_str()).unwrap_or_default();
         for text in [&mut alert.name, &mut alert.expr, &mut alert.summary, &mut alert.remedy] {
             *text = text.replace("REASON", reason.as_str()).replace("MEANING", reason.meaning().trim_end());
         }
@@ -106,6 +112,22 @@ pub(super) fn runbooks() -> io::Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_runbook_has_a_risk_of_its_own() {
+        let mut seen = BTreeMap::new();
+        for Alert { name, risk, .. } in alerts().unwrap() {
+            assert!(!risk.is_empty(), "{name} has no risk: add it to alerts.yaml");
+            assert_eq!(seen.insert(risk, name.clone()), None, "{name} repeats the risk of another alert");
+        }
+    }
+
+    #[test]
+    fn only_lasting_reasons_have_risks() {
+        for reason in alerts().unwrap().iter().flat_map(|alert| alert.risks.keys()) {
+            assert!(reason.parse::<Reason>().is_ok_and(Reason::is_lasting), "{reason} has no alert");
+        }
+    }
 
     #[test]
     fn placeholders_in_alert_texts_become_labels() {

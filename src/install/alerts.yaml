@@ -1,7 +1,8 @@
 # The alerts of the chart. `make generate` writes their rules and docs/runbooks.md from this file.
 #
 # Texts name labels of the alert in capitals: NAMESPACE, CLUSTER, CELL, DATABASE, SHARD, REASON. An alert with REASON in
-# its name becomes one for each reason for which a cluster can be stalled. MEANING is what planner/src/reason.rs says about it.
+# its name becomes one for each reason for which a cluster can be stalled. MEANING is what planner/src/reason.rs says about it,
+# and `risks` has the `risk` of each.
 - name: MultigresNotServingWrites
   severity: critical
   expr: multigres_operator_serving_writes == 0
@@ -11,8 +12,9 @@
   risk: Clients cannot write. Committed data stays on the volumes.
   remedy: |-
     The condition `Ready` has the reason, and [status.md](status.md#reasons) says what to do about it. If pods
-    are not ready, describe them. If all pods are ready and there is no primary, read the Events and the log of the orchestrators
-    (`multigres.com/component in (multiorch,unitorch)`). If a rollout that has the remedy waits for a primary,
+    are not ready, describe them. If all pods are ready and there is no primary, the Event `ElectionFailed` says why the
+    operator could elect none ([troubleshooting.md](troubleshooting.md#writes-have-stopped)). The orchestrators are only
+    its fallback, as in a paused cluster. If a rollout that has the remedy waits for a primary,
     [force it](status.md#rollouts-without-a-primary).
   over: "`servingWrites` in the status of the MultiShard is `True`."
 
@@ -22,12 +24,14 @@
   for: 10m
   summary: The operator does not know if database "DATABASE" of cluster "NAMESPACE/CLUSTER" serves writes
   command: kubectl --namespace NAMESPACE describe multishard SHARD
-  risk: Clients are probably served, because all instances are ready. Rollouts, repairs and backups wait.
+  risk: |-
+    If no standby acknowledges writes, commits hang. If the operator only cannot observe the shard, clients may be
+    served, but the Service of the primary may not follow a failover. Rollouts, repairs and backups wait.
   remedy: |-
     The condition `Ready` names what does not answer: the topology server or poolers. Check that the topology server is
     available, and that the network lets the operator reach etcd and the pods of the cluster
-    ([security.md](security.md#networkpolicies)). If no standby acknowledges writes, read the log of the
-    orchestrators (`multigres.com/component in (multiorch,unitorch)`).
+    ([security.md](security.md#networkpolicies)). If no standby acknowledges writes, check that the standbys
+    reach the primary, and that the data volumes are not full.
   over: "`servingWrites` in the status of the MultiShard is `True`."
 
 - name: MultigresGatewayDown
@@ -36,7 +40,7 @@
   for: 5m
   summary: No gateway of cell "CELL" of cluster "NAMESPACE/CLUSTER" is ready
   command: kubectl --namespace NAMESPACE describe pods --selector 'multigres.com/cluster=CLUSTER,multigres.com/component in (multigateway,unitgateway),multigres.com/cell=CELL'
-  risk: Clients cannot connect through this cell. The databases run, and the gateways of other cells reach them.
+  risk: Clients of this cell's gateways cannot connect. Direct clients and the gateways of other cells are not affected.
   remedy: |-
     The Events of the pods say why they are not ready: no node with enough room, an image that cannot be pulled, or a
     container that ends. In the last case, its log has the reason.
@@ -77,8 +81,8 @@
   summary: At most one instance of database "DATABASE" of cluster "NAMESPACE/CLUSTER" has all data
   command: kubectl --namespace NAMESPACE get pods --selector multigres.com/cluster=CLUSTER,multigres.com/database=DATABASE
   risk: |-
-    Writes wait for a second copy. If the volume of the last instance is lost, everything since the last backup is
-    lost with it.
+    Writes wait for a second copy. If the volume of the last instance is lost, so are the commits whose WAL is not
+    archived: those of about the last five minutes, or more if the archive fails.
   remedy: |-
     Delete no volume. `kubectl describe` says why a pod is not ready: a missing node, volume or image. The
     operator repairs instances that run and do not follow their primary;
@@ -144,7 +148,86 @@
   for: 15m
   summary: "Cluster \"NAMESPACE/CLUSTER\" needs a person: REASON"
   command: kubectl --namespace NAMESPACE describe multigrescluster CLUSTER
-  risk: Changes of the spec are not applied. Running pods are not affected.
+  risks:
+    PodCannotStart: |-
+      It depends on the pod. A missing instance is one copy less, and writes stop if too few are left, or if it was the
+      only one. Without a quorum of etcd, no failover happens.
+    TurndownBlocked: |-
+      No data. The parts that were removed from the spec still run. **Turning `deletionProtection` off deletes them**,
+      and with `whenDeleted: Delete` their volumes too.
+    SharedGateways: |-
+      **Clients of the gateways can read and write the wrong database, without an error.** The operator cannot find such
+      rows afterwards.
+    VolumeNotExpandable: |-
+      The volume keeps its size, and rollouts of its pods may wait. A full data volume stops PostgreSQL, and a full
+      backup volume stops backups and the WAL archive.
+    ImmutableField: |-
+      The object keeps its former content. If it is a connection Secret, clients may get an address or a password that
+      no longer works.
+    ImageUnsuitable: |-
+      A new database does not start. A rollout stops with one instance down: with three voters, the next failure stops
+      writes, and with fewer they have stopped already.
+    BucketUnusable: |-
+      A new database does not start, and writes nothing to the bucket. In a move of the backups, one instance is down,
+      which stops writes unless enough voters are left.
+    NameTaken: |-
+      The cluster lacks that object, and what needs it does not work. If it is a Service or a Secret, clients that use
+      its name get the other one. If the message names an older cluster, nothing of this cluster's spec is applied.
+    ApplyFailed: |-
+      That object is missing or out of date; the others are still applied. If it is a StatefulSet, ConfigMap, claim or
+      disruption budget, rollouts of its instances wait. If it is the Service of a primary, direct clients may not
+      follow a failover.
+    PasswordMissing: |-
+      No new pod of this database can start, so **each drain or deleted pod takes an instance away**, until writes stop.
+      Not even a faulty primary gets a new pod.
+    PasswordMismatch: |-
+      Clients with the new password are refused. An instance whose pod starts with it may not rejoin its shard, so
+      further restarts can stop writes.
+    SecretUnavailable: |-
+      A database without a usable password for its superuser gets no new instances, so a new one does not start.
+    RolesRefused: |-
+      The role does not get its declared password, rights or connection Secret. **If it is a superuser, it stays one.**
+      The database serves.
+    TopologyRefused: |-
+      While etcd or a pooler refuses the operator, its elections, repairs, rollouts and backups can fail, and the
+      Service of the primary may not follow a failover.
+    TopologyConflict: |-
+      Nothing of the newer cluster's spec is applied, so it normally has no pods. If it has some, the components of both
+      clusters can take each other's instances for their own.
+    ForeignTopology: |-
+      **No backups are taken**, and no pods are added. Running pods are not stopped, and share the topology with those
+      of the other cluster.
+    TopologyRecordUnreadable: |-
+      Components that need the record may not find its cell, database or instance. New pods may then not start, and a
+      failover may not happen.
+    TopologyInvalid: |-
+      The operator cannot call the etcd or the pooler at that address. Elections, repairs, rollouts and backups that
+      need it do not happen.
+    TopologyOutOfSpace: |-
+      Running primaries serve, but components can neither register nor update their records. New pods may not join, and
+      a failover may not finish.
+    TopologyQuorumLost: |-
+      **No failover happens** without the global etcd, so writes stop if a primary fails. Without the etcd of a cell,
+      the instances of that cell cannot be looked up. The data of the databases is not in etcd.
+    TopologyMemberLost: |-
+      etcd tolerates one failure less. With three members, the next one ends its quorum, and then no failover happens.
+    CopyFailed: |-
+      The shard lacks an instance, and its backups may be unusable, so delete no other volume. **A single instance is
+      down, and only its former volume has the commits that were not archived**
+      ([single-instance.md](single-instance.md#a-lost-volume)).
+    ForeignBackups: |-
+      **No backups are taken**, none expire, and no instances are added. Two clusters may archive their WAL into one
+      repository, so do not rely on a restore from it.
+    RestoreFailed: |-
+      The new shard does not start. The source and its backups are not changed, but their retention waits only [for a
+      limited time](backups.md#schedules-and-retention), and may then remove the backup that you need.
+    ImportFailed: |-
+      The copy is incomplete, and has no connection Secrets. **The slot of a logical import keeps WAL, which can fill
+      the disk of the source** ([import.md](import.md#failures)). After a failed cutover, check that the source takes
+      writes.
+    ExtensionUnavailable: |-
+      Statements that need the extension or its new version fail. If a new image lacks one that is in use, this includes
+      queries of existing tables.
   remedy: |-
     MEANING
     The message of the condition `Stalled` has the details.
@@ -184,7 +267,7 @@
   for: 10m
   summary: Changes wait for the Multigres operator for more than a minute
   command: kubectl --namespace multigres-system logs --selector app.kubernetes.io/name=multigres-operator --tail 100
-  risk: Rollouts and repairs begin late, and statuses are out of date. The databases serve.
+  risk: Failovers, repairs and rollouts can begin late, and statuses are out of date. Healthy databases serve.
   remedy: |-
     `multigres_operator_queue_depth` shows which kind waits. If its reconciliations take long
     (`multigres_operator_reconcile_duration_seconds`), the API server or the topology answers slowly. Otherwise, the
