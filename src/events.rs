@@ -96,7 +96,7 @@ pub enum EventReason {
     RolesChanged,
     /// The certificate of a gateway, or that of all components, was changed, so the pods are replaced.
     CertificateRenewed,
-    /// The credentials of the bucket with the backups were changed. Before revision 6, the instances are replaced.
+    /// The credentials of the bucket with the backups were changed.
     CredentialsChanged,
     /// A backup was taken.
     BackupTaken,

@@ -71,7 +71,7 @@ pub enum Reason {
     TurndownBlocked,
     /// Several databases use the same gateways, which ignore the database that a client names. So writes can reach the
     /// wrong database. Set `spec.databases.defaultDatabase` to the one that keeps the gateways. Each other database then
-    /// stops once, and gets gateways of its own; see docs/sharding.md.
+    /// stops once, and gets gateways of its own; see docs/revisions.md.
     SharedGateways,
     /// A database leaves the gateways that it shared with others. Its instances and these gateways restart.
     SeparatingDatabases,

@@ -55,8 +55,8 @@ changes. If a pooler is too busy to answer and nothing else has changed, the sta
 five seconds.
 
 `initialized` of a database becomes `True` as soon as a pooler has data, and stays so. It is `False` only if the shard has
-claims, none of them is older than the shard, and either no pooler has registered or no instance has had a volume. With a
-bucket, this needs revision 5. Then [immutable fields can be corrected](troubleshooting.md#correcting-a-new-cluster).
+claims, none of them is older than the shard, and either no pooler has registered or no instance has had a volume.
+Then [immutable fields can be corrected](troubleshooting.md#correcting-a-new-cluster).
 
 ## Remedies
 
