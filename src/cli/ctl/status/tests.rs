@@ -130,6 +130,13 @@ fn a_healthy_cluster_is_a_tree() {
 }
 
 #[test]
+fn the_manual_shows_a_healthy_cluster() {
+    let shown = anstream::adapter::strip_str(&text::of(&Tree::new(&healthy()))).to_string();
+    let manual = include_str!("../../../../docs/plugin.md");
+    assert!(manual.contains(shown.trim_end()), "docs/plugin.md must have:\n{shown}");
+}
+
+#[test]
 fn the_gateways_and_orchestrators_of_a_unit_are_shown_with_its_shard() {
     let mut objects = healthy();
     let labels = json!({
