@@ -4,26 +4,18 @@
 //! `render` and the warnings about consequences all use it, so admission announces exactly what the controllers do.
 //!
 //! There is one module per kind. Code that several kinds share is in `pod`, `container`, `topology`, `volume` and
-//! `object`.
+//! `object`. `instance` builds the pod of PostgreSQL, whose scripts are in `src/pod/`.
 
-pub mod bucket_mark;
-pub mod direct;
 pub mod internal_tls;
 pub mod ports;
 pub mod ranges;
 pub mod routes;
 pub mod secrets;
 
-mod bucket_check;
-mod checks;
 mod container;
-mod first_backup;
-pub mod first_copy;
-mod hang;
 pub mod import;
-mod initdb;
+mod instance;
 pub mod job;
-mod key_reload;
 mod manifest;
 mod multi_admin;
 mod multi_cell;
@@ -32,25 +24,14 @@ mod multi_shard;
 mod network_policy;
 mod object;
 mod observability;
-mod own_image;
-mod parameters;
-mod pg_hba;
-pub mod pgbackrest;
-mod pgpass;
 mod pod;
-mod pooler;
-pub mod pooler_role;
 mod pre_stop;
-mod recovery;
 mod render;
 pub mod repository;
 pub mod restore;
-mod server_log;
 mod shard_map;
-mod single;
 mod topo_server;
 mod topology;
-mod user_name;
 mod volume;
 
 #[cfg(test)]
@@ -61,15 +42,16 @@ use std::time::Duration;
 use multigres_certs::Timing;
 use multigres_crds::defaults;
 
-pub use initdb::CHECK_INITDB;
+pub use instance::initdb::CHECK_INITDB;
+pub use instance::pooler::{SOCKET_DIR, pooler_host};
+pub use instance::server_log::LOG_VARIABLE;
+pub use instance::{bucket_mark, direct, first_copy, pgbackrest, pooler_role};
 pub use manifest::{Manifest, Ownership};
 pub use multi_cell::READS;
 pub use multi_shard::disruption_budget;
 pub use observability::{METRICS_PORT, POD_MONITOR, SCRAPED_PORTS, TARGET_LABELS, pod_monitor, pod_monitors};
 pub use pod::{RESTARTED_AT, renewed};
-pub use pooler::{SOCKET_DIR, pooler_host};
 pub use render::{manifests, render};
-pub use server_log::LOG_VARIABLE;
 pub use topo_server::{etcd_settings, peers};
 pub use topology::ROOT_FLAG;
 pub use volume::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR, data_claim_name};

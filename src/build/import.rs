@@ -10,26 +10,27 @@ use multigres_planner::import::{PATIENCE_SECONDS, Task};
 use multigres_planner::logins::{ACCESS, settings_of_superuser};
 
 use super::container::{env, literal};
+use super::instance::direct;
+use super::instance::pooler::{PASSWORD, PASSWORD_FILE, PASSWORD_PATH, digest};
 use super::job::{REQUEST, RETRIES, Work};
-use super::pooler::{PASSWORD, PASSWORD_FILE, PASSWORD_PATH, digest};
 use super::volume::DATA;
-use super::{Environment, Manifest, Ownership, direct, network_policy, volume};
+use super::{Environment, Manifest, Ownership, network_policy, volume};
 
 const SCRIPT: &str = concat!(
-    include_str!("steps.sh"),
-    include_str!("import/sessions.sh"),
-    include_str!("import/copy.sh"),
-    include_str!("import/restore.sh"),
-    include_str!("import/proof.sh"),
-    include_str!("import/follow.sh"),
-    include_str!("import/fence.sh"),
-    include_str!("import/cutover.sh"),
-    include_str!("import/main.sh")
+    include_str!("../pod/jobs/steps.sh"),
+    include_str!("../pod/jobs/import/sessions.sh"),
+    include_str!("../pod/jobs/import/copy.sh"),
+    include_str!("../pod/jobs/import/restore.sh"),
+    include_str!("../pod/jobs/import/proof.sh"),
+    include_str!("../pod/jobs/import/follow.sh"),
+    include_str!("../pod/jobs/import/fence.sh"),
+    include_str!("../pod/jobs/import/cutover.sh"),
+    include_str!("../pod/jobs/import/main.sh")
 );
 
 macro_rules! sql_files {
     ($($name:literal),*) => {
-        &[$(($name, include_str!(concat!("import/sql/", $name, ".sql")))),*]
+        &[$(($name, include_str!(concat!("../pod/jobs/import/sql/", $name, ".sql")))),*]
     };
 }
 /// Names and contents of the script's SQL. Each is a variable of its own.

@@ -11,10 +11,11 @@ use multigres_crds::labels::{Component, Labels};
 use multigres_crds::v1alpha1::{MultiShard, ShardPool, StringMap};
 
 use super::container::container;
+use super::instance::{own_image, user_name};
 use super::object::metadata;
 use super::pod::{Pod, beside};
 use super::volume::{DATA, POOLER_DIR};
-use super::{Manifest, own_image, user_name, volume};
+use super::{Manifest, volume};
 
 /// Label with a digest of the request that a restore or an import works on.
 pub const REQUEST: &str = "multigres.com/restore";

@@ -10,16 +10,18 @@ use multigres_crds::names;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{AccessMode, MultiShard, MultiShardSpec, MultiShardStatus, ShardPool};
 
+use super::instance::pooler::{self, Pooler};
+use super::instance::{
+    bucket_check, first_backup, first_copy, parameters, pg_hba, pooler_role, recovery, single,
+};
 use super::object::{
     POD_NAME, headless_service, metadata, one_may_be_missing, selector, service, service_port,
     with_not_ready_pods,
 };
 use super::pod::{annotate, keep_together, renewed};
-use super::pooler::{self, Pooler};
 use super::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
 use super::{
-    Build, Environment, Manifest, Ownership, bucket_check, first_backup, first_copy, internal_tls,
-    network_policy, parameters, pg_hba, pooler_role, recovery, routes, shard_map, single, volume,
+    Build, Environment, Manifest, Ownership, internal_tls, network_policy, routes, shard_map, volume,
 };
 
 impl Build for MultiShard {

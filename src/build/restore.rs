@@ -13,20 +13,21 @@ use multigres_crds::v1alpha1::{MultiShard, RestoreFrom, RestoreTarget, StringMap
 use multigres_planner::logins::settings_of_superuser;
 
 use super::container::{env, literal};
+use super::instance::parameters::CONFIGURATION_PATH;
+use super::instance::pooler::{PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, digest};
+use super::instance::{pgbackrest, pooler_role, recovery};
 use super::job::{REQUEST, RETRIES, Work};
-use super::parameters::CONFIGURATION_PATH;
-use super::pooler::{PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, digest};
 use super::repository::{Repository, SOURCE};
 use super::volume::{CONFIGURATION, DATA};
-use super::{Manifest, pgbackrest, pooler_role, recovery, volume};
+use super::{Manifest, volume};
 
 /// The script with all parts of a restore and of a drill.
 const SCRIPT: &str = concat!(
-    include_str!("bucket_keys.sh"),
-    include_str!("steps.sh"),
-    include_str!("progress.sh"),
-    include_str!("fetch.sh"),
-    include_str!("restore.sh")
+    include_str!("../pod/live/bucket_keys.sh"),
+    include_str!("../pod/jobs/steps.sh"),
+    include_str!("../pod/live/progress.sh"),
+    include_str!("../pod/live/fetch.sh"),
+    include_str!("../pod/jobs/restore.sh")
 );
 /// Number of further attempts of a drill.
 const RETRIES_OF_DRILL: i32 = 1;

@@ -1,4 +1,4 @@
-//! The progress of a copy, from the lines that `src/build/progress.sh` prints, and as a bar.
+//! The progress of a copy, from the lines that `src/pod/live/progress.sh` prints, and as a bar.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::SignedDuration;

@@ -51,12 +51,12 @@ fn the_times_of_a_shard_are_in_order() {
     let grace = after(include_str!("../build/pod.rs"), "const TERMINATION_GRACE_SECONDS: i64 = ");
     ascending("its hook can end", &[hook * 2, grace]);
 
-    let task = include_str!("../topology/backups/task.sh");
+    let task = include_str!("../pod/live/backups/task.sh");
     let unpolled = after(task, "-mmin -") * 60;
     let ended = unpolled + after(task, "while sleep ");
     ascending("only a dead backup counts as over", &[LOOK_INTERVALS.1, unpolled, ended, SILENCE]);
 
-    let pause = after(include_str!("../build/restore_wal.sh"), "is_newer \"$TIMEOUT\" ");
+    let pause = after(include_str!("../pod/live/restore_wal.sh"), "is_newer \"$TIMEOUT\" ");
     let distrust = after(include_str!("../topology/votes.rs"), "modification > '");
     ascending("a pause is not taken for the end of the archive", &[pause, distrust]);
     let permit = after(include_str!("../../planner/src/logins/votes.sql"), "modification < '");

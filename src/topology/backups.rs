@@ -140,7 +140,7 @@ impl Backups for Client {
         arguments.extend(shard.pods.has(Feature::Retention).then(|| "--no-expire-auto".to_owned()));
         arguments.extend(primary.as_deref().into_iter().flat_map(pgbackrest::standby_options));
         backup_task(pooler)
-            .start(&order.attempt, include_str!("backups/backup.sh"), &arguments)
+            .start(&order.attempt, include_str!("../pod/live/backups/backup.sh"), &arguments)
             .await
             .map(drop)
     }
@@ -172,7 +172,7 @@ impl Access {
         let current = sql::execute(primary, CURRENT_SEGMENT.to_owned(), BOUND).await?.unwrap_or_default();
         let current = WalFile::parse(&current).ok_or_else(|| task.error("the primary names no segment"))?;
         let history = WalFile::history(current.timeline).to_string();
-        let result = task.finish(include_str!("backups/survey.sh"), &[history]).await?;
+        let result = task.finish(include_str!("../pod/live/backups/survey.sh"), &[history]).await?;
         let (Ok(output) | Err(output)) = &result;
         let listing = Listing(output);
         let mut survey =
@@ -194,7 +194,7 @@ impl Access {
             let mut commit = order.commits.get(&last).copied();
             if commit.is_none() {
                 let names: Vec<String> = files.iter().map(WalFile::to_string).collect();
-                let output = task.finish(include_str!("backups/last_commit.sh"), &names).await?;
+                let output = task.finish(include_str!("../pod/live/backups/last_commit.sh"), &names).await?;
                 commit = output.ok().and_then(|time| time.trim().parse().ok());
             }
             survey.commits.extend(commit.map(|commit| (last, commit)));

@@ -8,7 +8,7 @@ use crate::postgres::Server;
 async fn the_cheap_check_answers_like_pg_isready() {
     let Some(server) = Server::new("17.10") else { return };
     let (_running, _session) = server.start("").await.unwrap();
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/src/build/checks/checks.pl");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/src/pod/live/checks.pl");
     let output = Command::new("timeout")
         .args(["120", "sh", "-c", include_str!("readiness.sh"), "sh", script])
         .env("PATH", format!("{}:{}", server.programs().display(), std::env::var("PATH").unwrap()))

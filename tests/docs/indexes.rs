@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::markdown::{Page, files, read};
 
-const SCRIPTS: &str = "src/build/SCRIPTS.md";
+const SCRIPTS: &str = "src/pod/README.md";
 
 #[test]
 fn each_workaround_and_script_names_tests_that_exist() {
@@ -33,7 +33,7 @@ fn every_script_is_listed() {
     missing.retain(|script| script.starts_with("src"));
     assert!(missing.len() > 20, "{missing:?}");
     for link in page.links() {
-        let listed = format!("src/build/{link}").replace("build/../", "");
+        let listed = format!("src/pod/{link}");
         missing.retain(|script| script != Path::new(&listed));
     }
     assert!(missing.is_empty(), "add these to {SCRIPTS}: {missing:#?}");

@@ -127,7 +127,7 @@ async fn a_stalled_import_tells_its_cause_and_drops_its_slot_when_it_is_deleted(
 async fn an_import_that_began_without_a_rehearsal_finishes() {
     let Some(ends) = Ends::start("Logical").await else { return };
     follow(&ends);
-    ends.target_script(include_str!("../../src/build/import/sql/resume.sql"));
+    ends.target_script(include_str!("../../src/pod/jobs/import/sql/resume.sql"));
     ends.target_script(
         r"select format('comment on role multigres_import is %L', shobj_description('multigres_import'::regrole, 'pg_authid')::jsonb
             - '{suspended,version,keepsRights,differences,stalledSeconds,retainedBytes}'::text[]) \gexec",

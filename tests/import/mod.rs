@@ -172,7 +172,7 @@ async fn the_oldest_source_is_imported_by_a_job_that_dies_in_every_step() {
         order(&ends).unwrap();
     }
     follow(&ends);
-    let cutover = include_str!("../../src/build/import/cutover.sh").split("run '").skip(1);
+    let cutover = include_str!("../../src/pod/jobs/import/cutover.sh").split("run '").skip(1);
     for step in cutover.map(|rest| rest.split_once('\'').unwrap().0).chain(["remove the subscription"]) {
         drop(ends.spawn_until(Task::Cutover, step));
         // The copy must have this order too, unless the fence refuses it.

@@ -6,10 +6,10 @@ use std::path::Path;
 use std::process::Command;
 
 const SCRIPT: &str = concat!(
-    include_str!("../steps.sh"),
-    include_str!("../progress.sh"),
-    include_str!("../fetch.sh"),
-    include_str!("../restore.sh")
+    include_str!("../../pod/jobs/steps.sh"),
+    include_str!("../../pod/live/progress.sh"),
+    include_str!("../../pod/live/fetch.sh"),
+    include_str!("../../pod/jobs/restore.sh")
 );
 
 /// Replaces pgBackRest. Prints prepared files as descriptions of the repository, and logs every command that

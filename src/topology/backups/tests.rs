@@ -35,7 +35,12 @@ fn survey(program: &str, fault: &str) -> Survey {
     let info = json!([{"repo": [{"status": {"code": 0}}], "db": [{"system-id": 7}], "backup": backups}]);
     let directory = tempfile::tempdir().unwrap();
     fs::write(directory.path().join("info"), info.to_string()).unwrap();
-    let script = [SETUP, include_str!("prelude.sh"), include_str!("survey.sh")].concat();
+    let script = [
+        SETUP,
+        include_str!("../../pod/live/backups/prelude.sh"),
+        include_str!("../../pod/live/backups/survey.sh"),
+    ]
+    .concat();
     let output = Command::new("bash")
         .args(["-c", &script.replace("/data", "data"), "survey", "00000001.history"])
         .envs([("PROGRAM", program), ("FAULT", fault)])
@@ -102,7 +107,13 @@ fn a_backup_is_repeated_only_for_the_first_checkpoint_of_a_primary() {
     for (codes, errors) in [("58", ""), ("58 58", "ERROR: 58\n"), ("39", "ERROR: 39\n")] {
         let directory = tempfile::tempdir().unwrap();
         let input = format!("exec < <(printf '%s\\n' {codes})\n");
-        let script = [SETUP, &input, include_str!("prelude.sh"), include_str!("backup.sh")].concat();
+        let script = [
+            SETUP,
+            &input,
+            include_str!("../../pod/live/backups/prelude.sh"),
+            include_str!("../../pod/live/backups/backup.sh"),
+        ]
+        .concat();
         let output = Command::new("bash")
             .args(["-c", &script, "backup", "job", "false"])
             .envs([("PROGRAM", "pgbackrest"), ("FAULT", PGBACKREST)])

@@ -5,13 +5,13 @@
 
 use k8s_openapi::api::core::v1::{Container, Probe};
 
-use super::container::{exec, http_get, with_readiness_interval};
-use super::ports::PGCTLD_HTTP;
+use crate::build::container::{exec, http_get, with_readiness_interval};
+use crate::build::ports::PGCTLD_HTTP;
 
 /// Fails if the postmaster exists but does not answer.
-const HANG: &str = include_str!("hang.sh");
+const HANG: &str = include_str!("../../pod/frozen/hang.sh");
 
-const WATCHDOG: &str = include_str!("watchdog.sh");
+const WATCHDOG: &str = include_str!("../../pod/frozen/watchdog.sh");
 
 /// Replaces the exec probes of pgctld's container by a loop in it, which runs the command of the liveness probe.
 /// Its shell first runs `prelude`.

@@ -2,12 +2,12 @@
 
 use k8s_openapi::api::core::v1::Probe;
 
-use super::container::with_script_before;
+use crate::build::container::with_script_before;
 
 /// The password file that v0.1.0 names in `primary_conninfo`. pgBackRest uses it too.
 pub const FILE: &str = "/data/pgbackrest/pgbackrest.pgpass";
 /// Updates the file when the mounted password has changed and PostgreSQL accepts it.
-const SCRIPT: &str = include_str!("pgpass.sh");
+const SCRIPT: &str = include_str!("../../pod/frozen/pgpass.sh");
 
 /// Extends a probe, so that it also updates the password file. `password` is the file with the mounted password.
 pub fn updating(probe: Probe, password: &str, sockets: &str, port: &str) -> Probe {
@@ -20,8 +20,8 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
     use std::process::Command;
 
-    use super::super::container::exec;
     use super::*;
+    use crate::build::container::exec;
 
     /// Replaces psql in tests. It accepts one password.
     const PSQL: &str = r#"#!/bin/sh

@@ -9,8 +9,8 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::logins::{POOLER, pooler_role};
 
-use super::container::{env, with_script_before};
 use super::pgpass;
+use crate::build::container::{env, with_script_before};
 
 /// Key of the statements for a new database in the ConfigMap of a shard.
 const FILE: &str = "pooler_role.sql";
@@ -38,7 +38,8 @@ pub fn in_pgctld(mut container: Container, configuration: &str) -> Container {
 pub fn in_pooler(mut container: Container) -> Container {
     // Each role keeps this many connections from the others, even if it is idle.
     container.args.get_or_insert_default().push("--connpool-min-capacity-per-user=4".to_owned());
-    let shell = ["sh", "-c", include_str!("pooler_role/choose.sh"), POOLER].map(str::to_owned);
+    let shell =
+        ["sh", "-c", include_str!("../../pod/frozen/pooler_role/choose.sh"), POOLER].map(str::to_owned);
     let command = shell.into_iter().chain(container.command.into_iter().flatten());
     Container { command: Some(command.collect()), ..container }
 }
@@ -48,7 +49,7 @@ pub fn updating(probe: Probe, password: &str, port: &str) -> Probe {
     with_script_before(
         probe,
         "pgpass",
-        include_str!("pooler_role/pgpass.sh"),
+        include_str!("../../pod/frozen/pooler_role/pgpass.sh"),
         &[password, pgpass::FILE, port],
     )
 }

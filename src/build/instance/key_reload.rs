@@ -4,13 +4,14 @@ use k8s_openapi::api::core::v1::{Probe, Volume, VolumeMount};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{CredentialsKeys, MultiShardSpec};
 
-use super::container::with_script_before;
-use super::{pgbackrest, volume};
+use super::pgbackrest;
+use crate::build::container::with_script_before;
+use crate::build::volume;
 
 const KEYS: &str = "bucket-keys";
 const KEYS_PATH: &str = "/var/run/secrets/bucket";
 const FILES: [&str; 3] = CredentialsKeys::DEFAULTS;
-const SCRIPT: &str = include_str!("key_reload.sh");
+const SCRIPT: &str = include_str!("../../pod/frozen/key_reload.sh");
 
 /// The volume with the keys and its mount, if the instances of a shard reload them.
 pub fn volume(shard: &MultiShardSpec) -> Option<(Volume, VolumeMount)> {

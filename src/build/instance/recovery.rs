@@ -2,12 +2,12 @@
 
 use k8s_openapi::api::core::v1::EnvVar;
 
-use super::container::env;
+use crate::build::container::env;
 
 /// Name of the script in the ConfigMap of a shard.
 pub const RESTORE_WAL_FILE: &str = "restore_wal.sh";
 /// The `restore_command`. It calls pgBackRest, except for WAL that must not be restored.
-pub const RESTORE_WAL: &str = include_str!("restore_wal.sh");
+pub const RESTORE_WAL: &str = include_str!("../../pod/live/restore_wal.sh");
 
 /// Makes pgBackRest configure the script, which is in this directory, as `restore_command`. Multigres v0.1.0 never
 /// removes the setting, so the script itself checks what an instance may restore after it has joined its shard.

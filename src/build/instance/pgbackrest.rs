@@ -6,10 +6,10 @@ use k8s_openapi::api::core::v1::{EnvVar, Probe, Volume, VolumeMount};
 use multigres_certs::Peers;
 use multigres_crds::v1alpha1::{BackupCompression, MultiShardSpec};
 
-use super::container::{env, with_script_before};
-use super::ports::PGBACKREST;
-use super::volume::PGDATA;
-use super::{Environment, volume};
+use crate::build::container::{env, with_script_before};
+use crate::build::ports::PGBACKREST;
+use crate::build::volume::PGDATA;
+use crate::build::{Environment, volume};
 
 /// The settings with which PostgreSQL archives its WAL. The pooler writes them.
 pub const SETTINGS: &str = "/data/pgbackrest/pgbackrest.conf";
@@ -21,7 +21,7 @@ const CERTIFICATE_PATH: &str = "/var/run/secrets/pgbackrest";
 /// the container.
 const SEEN: &str = "/data/pgbackrest/certificate-version";
 /// Script that makes the server load the certificate again when it has changed.
-const RELOAD: &str = include_str!("reload.sh");
+const RELOAD: &str = include_str!("../../pod/frozen/reload.sh");
 /// Command line by which the script finds the server.
 pub const SERVER: &str = "pgbackrest server ";
 
@@ -103,8 +103,8 @@ mod tests {
     use std::process::{Child, Command, Stdio};
     use std::time::{Duration, Instant};
 
-    use super::super::container::exec;
     use super::*;
+    use crate::build::container::exec;
 
     /// Replaces pgBackRest's server in tests, and logs each SIGHUP. The script is its only argument.
     const STAND_IN: &str = "trap 'echo reloaded >>log' HUP; echo started >log; while :; do sleep 0.05; done";

@@ -10,18 +10,19 @@ use multigres_crds::resolve::{MAX_CONNECTIONS, log_sizes, reserved_connections};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, StringMap};
 
-use super::container::with_path;
-use super::{Manifest, checks, direct};
+use super::{checks, direct};
+use crate::build::Manifest;
+use crate::build::container::with_path;
 
 /// Mount path of a shard's ConfigMap.
 pub const CONFIGURATION_PATH: &str = "/etc/pgctld";
 const FILE: &str = "postgresql.conf";
 const PG_CTL_FILE: &str = "pg_ctl";
-const PG_CTL: &str = include_str!("parameters/pg_ctl.sh");
+const PG_CTL: &str = include_str!("../../pod/live/pg_ctl.sh");
 /// Another script on that path, which makes rewinds safe.
-const PG_REWIND: (&str, &str) = ("pg_rewind", include_str!("parameters/pg_rewind.sh"));
+const PG_REWIND: (&str, &str) = ("pg_rewind", include_str!("../../pod/live/pg_rewind.sh"));
 /// A third one, which makes pgctld's checks of PostgreSQL cheap, and the programs that it stands for.
-const STATUS: (&str, [&str; 2]) = (include_str!("parameters/status.sh"), ["pg_isready", "psql"]);
+const STATUS: (&str, [&str; 2]) = (include_str!("../../pod/live/status.sh"), ["pg_isready", "psql"]);
 /// A client whose node has died loses its session and its locks after a minute, instead of two hours.
 const KEEPALIVES: [(&str, &str); 3] =
     [("tcp_keepalives_idle", "30"), ("tcp_keepalives_interval", "10"), ("tcp_keepalives_count", "3")];

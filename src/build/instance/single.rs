@@ -9,7 +9,7 @@ use multigres_planner::shell;
 
 /// Key of the script in the ConfigMap, where `pg_ctl` and `copy_data.sh` look for it.
 const FILE: &str = "single.sh";
-const SCRIPT: &str = include_str!("single/single.sh");
+const SCRIPT: &str = include_str!("../../pod/live/single.sh");
 
 /// The script and its key, if the shard has a single instance.
 pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option<(&'static str, String)> {

@@ -5,16 +5,17 @@
 
 use multigres_crds::v1alpha1::MultiShard;
 
-use super::Manifest;
 use super::parameters::set_script;
 use super::pgbackrest::SETTINGS;
+use crate::build::Manifest;
 use crate::topology::Owner;
 
 /// Exit code of the script if the prefix has the mark of another owner.
 pub const FOREIGN: u8 = 3;
 /// Key of the script in the ConfigMap of a shard.
 const FILE: &str = "mark_bucket.sh";
-const SCRIPT: &str = concat!(include_str!("bucket_errors.sh"), include_str!("mark_bucket.sh"));
+const SCRIPT: &str =
+    concat!(include_str!("../../pod/live/bucket_errors.sh"), include_str!("../../pod/live/mark_bucket.sh"));
 
 /// Adds the script to the ConfigMap of a shard that is new in its bucket. It is not built with the ConfigMap, because
 /// only a running operator knows its Kubernetes cluster.
@@ -137,7 +138,7 @@ esac"#;
 
     #[test]
     fn only_shards_that_are_new_in_a_bucket_get_the_script() {
-        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
         let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
         let scripts = |shard: &MultiShard| {
             let built = shard.build(&Environment::default());

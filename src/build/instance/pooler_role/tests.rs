@@ -59,7 +59,7 @@ fn only_an_accepted_password_is_written_for_all_roles() {
     ] {
         let files =
             format!("printf '{mounted}' >mounted; echo '*:*:*:own:old' >file; chmod 600 file; {before}\n");
-        let script = [PROGRAMS, &files, include_str!("pgpass.sh")].concat();
+        let script = [PROGRAMS, &files, include_str!("../../../pod/frozen/pooler_role/pgpass.sh")].concat();
         assert_eq!(run(&script, &arguments).trim(), expected, "{mounted} {before}");
     }
 }

@@ -5,15 +5,15 @@ use multigres_certs::{Peers, Timing};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
 
-use super::container::with_script_before;
-use super::ports::POSTGRES;
-use super::{Environment, volume};
+use crate::build::container::with_script_before;
+use crate::build::ports::POSTGRES;
+use crate::build::{Environment, volume};
 
 const CERTIFICATE: &str = "tls";
 /// Name of the operator's certificate and of its files. `tls.crt` and `tls.key` of its Secret are the authority.
 const ISSUED: &str = "postgresql";
 /// Makes PostgreSQL load a renewed certificate.
-const RELOAD: &str = include_str!("direct/reload.sh");
+const RELOAD: &str = include_str!("../../pod/frozen/direct/reload.sh");
 
 /// `host:port` of all instances that can be the primary, separated by commas. None without direct access.
 pub fn hosts(shard: &MultiShard) -> Option<String> {
@@ -78,7 +78,7 @@ mod tests {
 
     #[test]
     fn the_authority_of_clients_outlasts_years_of_renewals() {
-        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
         let shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
         let (peers, now) = (peers(&shard, &Environment::default()), SystemTime::now());
         let first = peers.renew(&SecretData::new(), now).unwrap().unwrap();

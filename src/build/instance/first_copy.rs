@@ -7,21 +7,22 @@ use k8s_openapi::api::core::v1::Container;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, MultiShardStatus, ShardPool, Truth};
 
-use super::container::container;
 use super::parameters::{CONFIGURATION_PATH, set_script};
-use super::repository::{self, Repository};
-use super::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, POOLER_DIR};
-use super::{Manifest, bucket_check, own_image, recovery, volume};
+use super::{bucket_check, own_image, recovery};
+use crate::build::container::container;
+use crate::build::repository::{self, Repository};
+use crate::build::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, POOLER_DIR};
+use crate::build::{Manifest, volume};
 
 /// Name of the init container.
 const NAME: &str = "copy-data";
 /// Key of the script in the ConfigMap.
 const FILE: &str = "copy_data.sh";
 const SCRIPT: &str = concat!(
-    include_str!("bucket_keys.sh"),
-    include_str!("progress.sh"),
-    include_str!("fetch.sh"),
-    include_str!("copy_data.sh")
+    include_str!("../../pod/live/bucket_keys.sh"),
+    include_str!("../../pod/live/progress.sh"),
+    include_str!("../../pod/live/fetch.sh"),
+    include_str!("../../pod/live/copy_data.sh")
 );
 
 /// The script and its key.
@@ -162,7 +163,7 @@ mod tests {
     }
 
     fn shard() -> MultiShardSpec {
-        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
         let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
         shard.pods.workload_revision = Some(Feature::FirstCopy.since());
         shard

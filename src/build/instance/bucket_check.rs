@@ -9,20 +9,21 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, S3Backup, ShardPool, Truth};
 use multigres_planner::shell;
 
-use super::container::container;
+use super::own_image;
 use super::parameters::CONFIGURATION_PATH;
-use super::repository::{self, Repository};
-use super::volume::{CONFIGURATION, DATA, POOLER_DIR};
-use super::{own_image, volume};
+use crate::build::container::container;
+use crate::build::repository::{self, Repository};
+use crate::build::volume;
+use crate::build::volume::{CONFIGURATION, DATA, POOLER_DIR};
 
 /// Name of the init container. `observe/instance.rs` reads its message.
 const NAME: &str = "check-bucket";
 /// Key of the script in the ConfigMap.
 const FILE: &str = "check_bucket.sh";
 const SCRIPT: &str = concat!(
-    include_str!("bucket_keys.sh"),
-    include_str!("bucket_errors.sh"),
-    include_str!("check_bucket.sh")
+    include_str!("../../pod/live/bucket_keys.sh"),
+    include_str!("../../pod/live/bucket_errors.sh"),
+    include_str!("../../pod/live/check_bucket.sh")
 );
 
 /// The bucket of a shard whose pods have the init container.
@@ -155,7 +156,7 @@ mod tests {
 
     #[test]
     fn only_new_shards_with_a_bucket_have_the_script() {
-        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
         let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
         shard.pods.workload_revision = Some(Feature::BucketCheck.since());
         assert_eq!(file(&shard, None), None);

@@ -84,7 +84,7 @@ fn a_volume_that_is_older_than_the_archive_is_refused() {
 
 #[test]
 fn no_other_policy_gets_the_script() {
-    let cluster = serde_saphyr::from_str(include_str!("../../../tests/e2e/single.yaml")).unwrap();
+    let cluster = serde_saphyr::from_str(include_str!("../../../../tests/e2e/single.yaml")).unwrap();
     let mut shard = shards(&cluster).next().unwrap().spec;
     assert!(file(&shard, None).unwrap().1.contains("-0'\nDATABASE='app'\nHAD_BACKUP=''\n"));
     for policy in [DurabilityPolicy::AtLeast2, DurabilityPolicy::MultiCellAtLeast2] {

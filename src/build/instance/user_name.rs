@@ -6,8 +6,8 @@ use multigres_crds::resolve::image_name;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{PodSettings, ShardPool};
 
-use super::container::{container, literal};
-use super::volume;
+use crate::build::container::{container, literal};
+use crate::build::volume;
 
 const VOLUME: &str = "users";
 /// Copies the users of the image, and adds the current one unless the container runtime has done so.

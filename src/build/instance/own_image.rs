@@ -9,8 +9,9 @@ use multigres_crds::resolve::image_name;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{PodSettings, ShardPool};
 
-use super::container::container;
-use super::{pgbackrest, volume};
+use super::pgbackrest;
+use crate::build::container::container;
+use crate::build::volume;
 
 /// Names of the init containers. `observe/instance.rs` reads their messages.
 const INIT_CONTAINERS: [&str; 2] = ["install-pgctld", "check-image"];
@@ -25,9 +26,9 @@ const PGBACKREST_SERVER: &str = "/multigres/lib/ld.so --argv0 /multigres/bin/pgb
                                  /multigres/lib/pgbackrest server ";
 const VOLUME: &str = "multigres";
 const VOLUME_PATH: &str = "/multigres";
-const INSTALL: &str = include_str!("own_image/install.sh");
-const CHECK: &str = include_str!("own_image/check.sh");
-const HAS_PROGRAMS: &str = include_str!("own_image/has_programs.sh");
+const INSTALL: &str = include_str!("../../pod/frozen/own_image/install.sh");
+const CHECK: &str = include_str!("../../pod/frozen/own_image/check.sh");
+const HAS_PROGRAMS: &str = include_str!("../../pod/frozen/own_image/has_programs.sh");
 
 /// The init containers that prepare the PostgreSQL image of a pool. Empty if that image has pgctld.
 pub fn init_containers(pool: &ShardPool) -> Vec<Container> {

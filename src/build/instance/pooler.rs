@@ -10,21 +10,21 @@ use multigres_crds::{defaults, names};
 use multigres_planner::logins::MONITOR;
 use sha2::{Digest, Sha256};
 
-use super::container::{
+use super::parameters::{self, CONFIGURATION_PATH};
+use super::{
+    bucket_check, checks, direct, first_backup, first_copy, hang, initdb, key_reload, own_image, pg_hba,
+    pgbackrest, pgpass, pooler_role, recovery, server_log, user_name,
+};
+use crate::build::container::{
     ComponentContainer, container, env, exec, http_get, port, with_liveness_interval, with_readiness_interval,
 };
-use super::observability::{with_metrics, with_pgctld_metrics};
-use super::parameters::{self, CONFIGURATION_PATH};
-use super::pod::Pod;
-use super::ports::{
+use crate::build::observability::{with_metrics, with_pgctld_metrics};
+use crate::build::pod::Pod;
+use crate::build::ports::{
     EXPORTER_METRICS, PGBACKREST, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP, POSTGRES,
 };
-use super::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PGDATA, POOLER_DIR};
-use super::{
-    Environment, bucket_check, checks, direct, first_backup, first_copy, hang, initdb, internal_tls,
-    key_reload, own_image, pg_hba, pgbackrest, pgpass, pooler_role, pre_stop, recovery, repository,
-    server_log, topology, user_name, volume,
-};
+use crate::build::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PGDATA, POOLER_DIR};
+use crate::build::{Environment, internal_tls, pre_stop, repository, topology, volume};
 
 /// Key of the `pg_hba.conf` template in its ConfigMap.
 pub const PG_HBA_FILE: &str = "pg_hba_template.conf";

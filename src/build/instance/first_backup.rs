@@ -7,14 +7,14 @@ use k8s_openapi::api::core::v1::{Container, Volume};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShardSpec;
 
-use super::container::with_path;
-use super::volume;
+use crate::build::container::with_path;
+use crate::build::volume;
 
 const VOLUME: &str = "first-backup";
 const DIRECTORY: &str = "/etc/first-backup";
 /// Key of the script in the ConfigMap.
 const FILE: &str = "first_backup.sh";
-const SCRIPT: &str = include_str!("first_backup.sh");
+const SCRIPT: &str = include_str!("../../pod/live/first_backup.sh");
 
 /// The script and its key.
 pub fn file(shard: &MultiShardSpec) -> Option<(&'static str, String)> {

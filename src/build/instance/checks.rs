@@ -4,16 +4,16 @@
 
 use k8s_openapi::api::core::v1::Probe;
 
-use super::container::with_script_before;
+use crate::build::container::with_script_before;
 
 /// Name and content of the script in the ConfigMap of a shard.
-pub const FILE: (&str, &str) = ("checks.pl", include_str!("checks/checks.pl"));
+pub const FILE: (&str, &str) = ("checks.pl", include_str!("../../pod/live/checks.pl"));
 /// Lines before the watchdog, with which it uses the script.
-pub const PRELUDE: &str = include_str!("checks/prelude.sh");
+pub const PRELUDE: &str = include_str!("../../pod/frozen/checks/prelude.sh");
 
 /// Lets the watchdog's command wait until the instance is not ready, or a file in its arguments changes.
 pub fn resting(probe: Probe) -> Probe {
-    with_script_before(probe, "rest", include_str!("checks/rest.sh"), &[])
+    with_script_before(probe, "rest", include_str!("../../pod/frozen/checks/rest.sh"), &[])
 }
 
 #[cfg(test)]
@@ -27,7 +27,9 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let script = r#"print "$ARGV[0]:", -e ($ARGV[1] || 'watched') ? 'rests ' : 'wakes '; exit 2"#;
         std::fs::write(directory.path().join(FILE.0), script).unwrap();
-        let run = [PRELUDE, "socket=.; pg_isready && exit\n", include_str!("checks/rest.sh")].concat();
+        let run =
+            [PRELUDE, "socket=.; pg_isready && exit\n", include_str!("../../pod/frozen/checks/rest.sh")]
+                .concat();
         let run = run.replace("/dev/shm/", "").replace("/etc/pgctld/", "");
         let output = Command::new("sh").args(["-c", &run]).current_dir(&directory).output().unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stdout), "watch:rests rest:wakes ");

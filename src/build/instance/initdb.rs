@@ -4,9 +4,9 @@ use k8s_openapi::api::core::v1::Container;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{Initdb, MultiShardSpec, PodSettings, ShardPool};
 
-use super::container::{container, literal};
-use super::volume;
-use super::volume::{DATA, POOLER_DIR};
+use crate::build::container::{container, literal};
+use crate::build::volume;
+use crate::build::volume::{DATA, POOLER_DIR};
 
 /// Name of the init container. `observe/instance.rs` reads its message.
 pub const CHECK_INITDB: &str = "check-initdb";
@@ -22,7 +22,7 @@ pub fn flag(shard: &MultiShardSpec) -> Option<String> {
 
 /// The init container that tries the user's settings. A pooler would only repeat its attempt without end.
 pub fn check(shard: &MultiShardSpec, pool: &ShardPool) -> Option<Container> {
-    let script = [default_locale(&shard.pods), include_str!("initdb.sh")].concat();
+    let script = [default_locale(&shard.pods), include_str!("../../pod/frozen/initdb.sh")].concat();
     Some(Container {
         command: Some(["sh", "-c", script.as_str(), "sh"].map(str::to_owned).into()),
         args: Some(arguments(shard.initdb.as_deref()?)),

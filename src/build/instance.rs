@@ -1,0 +1,23 @@
+//! The pod of an instance, and the files of its ConfigMap. `pooler` puts the pod together, and `src/pod/README.md` has a
+//! picture of it.
+
+pub mod bucket_check;
+pub mod bucket_mark;
+pub mod checks;
+pub mod direct;
+pub mod first_backup;
+pub mod first_copy;
+pub mod hang;
+pub mod initdb;
+pub mod key_reload;
+pub mod own_image;
+pub mod parameters;
+pub mod pg_hba;
+pub mod pgbackrest;
+pub mod pgpass;
+pub mod pooler;
+pub mod pooler_role;
+pub mod recovery;
+pub mod server_log;
+pub mod single;
+pub mod user_name;
