@@ -9,6 +9,7 @@ mod differential;
 mod docs;
 mod import;
 mod logins;
+mod pod;
 mod postgres;
 mod revisions;
 mod tiers;

@@ -18,6 +18,7 @@ pub mod pgpass;
 pub mod pooler;
 pub mod pooler_role;
 pub mod recovery;
+pub mod scripts;
 pub mod server_log;
 pub mod single;
 pub mod user_name;

@@ -12,7 +12,7 @@ use multigres_crds::v1alpha1::{AccessMode, MultiShard, MultiShardSpec, MultiShar
 
 use super::instance::pooler::{self, Pooler};
 use super::instance::{
-    bucket_check, first_backup, first_copy, parameters, pg_hba, pooler_role, recovery, single,
+    bucket_check, first_backup, first_copy, parameters, pg_hba, pooler_role, scripts, single,
 };
 use super::object::{
     POD_NAME, headless_service, metadata, one_may_be_missing, selector, service, service_port,
@@ -118,10 +118,9 @@ impl<'a> ShardBuilder<'a> {
 
     /// The configuration of PostgreSQL.
     fn configuration(&self) -> ConfigMap {
-        let files =
-            [(pooler::PG_HBA_FILE, pooler::PG_HBA), (recovery::RESTORE_WAL_FILE, recovery::RESTORE_WAL)];
-        let files = files.map(|(name, text)| (name, text.to_owned())).into_iter();
+        let files = [(pooler::PG_HBA_FILE, pooler::PG_HBA)].iter().chain(scripts::FILES);
         let files = files
+            .map(|&(name, text)| (name, text.to_owned()))
             .chain(parameters::files(self.spec))
             .chain(pg_hba::file(self.spec))
             .chain(bucket_check::file(self.spec, self.status))

@@ -89,10 +89,26 @@ fn env<'a>(container: &'a Container, name: &str) -> Option<&'a str> {
     env.find(|env| env.name == name).and_then(|env| env.value.as_deref())
 }
 
+/// An object in which each live script is replaced by its path, so that the golden files do not repeat them.
+fn with_names_of_scripts(object: &Value) -> Value {
+    let mut object = object.clone();
+    if let Some(files) = object.get_mut("data").and_then(Value::as_object_mut) {
+        crate::sources::each(|path, script| {
+            for file in files.values_mut().filter(|_| path.starts_with("src/pod/live/")) {
+                *file = file.as_str().unwrap().replace(script, &format!("<{path}>")).into();
+            }
+        });
+    }
+    object
+}
+
 fn yaml<'a>(manifests: impl IntoIterator<Item = &'a Manifest>) -> String {
     let documents = manifests.into_iter().map(|manifest| {
         let ownership = manifest.ownership;
-        format!("# {ownership:?}\n{}", serde_saphyr::to_string(&manifest.body).unwrap())
+        format!(
+            "# {ownership:?}\n{}",
+            serde_saphyr::to_string(&with_names_of_scripts(&manifest.body)).unwrap()
+        )
     });
     documents.collect::<Vec<_>>().join("---\n")
 }

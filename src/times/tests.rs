@@ -56,7 +56,7 @@ fn the_times_of_a_shard_are_in_order() {
     let ended = unpolled + after(task, "while sleep ");
     ascending("only a dead backup counts as over", &[LOOK_INTERVALS.1, unpolled, ended, SILENCE]);
 
-    let pause = after(include_str!("../pod/live/restore_wal.sh"), "is_newer \"$TIMEOUT\" ");
+    let pause = after(include_str!("../pod/live/restore_wal.sh"), "is_newer \"$ARCHIVE_TIMEOUT\" ");
     let distrust = after(include_str!("../topology/votes.rs"), "modification > '");
     ascending("a pause is not taken for the end of the archive", &[pause, distrust]);
     let permit = after(include_str!("../../planner/src/logins/votes.sql"), "modification < '");

@@ -90,6 +90,7 @@ mod tests {
     use tempfile::TempDir;
 
     use super::*;
+    use crate::build::instance::scripts::beside_library;
     use crate::build::{Build, Environment};
 
     /// Replaces pgBackRest, and shortens pauses. `$DURING` runs in the middle of a restore.
@@ -129,6 +130,7 @@ mod tests {
         }
         let output = Command::new("timeout")
             .args(["60", "sh", "-c", &[PROGRAMS, script].concat().replace("/data", "data")])
+            .arg(beside_library(directory.path()))
             .envs([("BACKUPS", backups), ("ADVICE", advice), ("DURING", during), ("LAST_WORDS", "words")])
             .current_dir(&directory)
             .output()

@@ -30,6 +30,7 @@ mod tests {
     use std::process::{Command, Output};
 
     use super::*;
+    use crate::build::instance::scripts::beside_library;
 
     /// Size of a WAL segment in bytes.
     const SEGMENT: usize = 16 << 20;
@@ -43,7 +44,7 @@ mod tests {
         echo \"Backup end location:                  0/0\"
     }
     postgres() { echo host=a-0; }
-    pg_waldump() { grep -qxF \"${1#--start=}\" \"$3\" && echo 'rmgr: XLOG'; }
+    pg_waldump() { grep -qxF \"${1#--start=}\" \"$3\" && echo 'rmgr: XLOG' || ! echo could not find a valid record; }
     psql() {
         case $3/$5 in
         'host=a-0 replication=true/IDENTIFY_SYSTEM') cat system || echo '77|3|0/90000A0|' ;;
@@ -87,7 +88,9 @@ mod tests {
             fs::write(directory.join(name), text).unwrap();
         }
         let output = Command::new("sh")
-            .args(["-c", &[PGBACKREST, RESTORE_WAL].concat(), RESTORE_WAL_FILE, file, RESTORED])
+            .args(["-c", &[PGBACKREST, RESTORE_WAL].concat()])
+            .arg(beside_library(volume.path()))
+            .args([file, RESTORED])
             .current_dir(&directory)
             .env("HAS", has)
             .env("BACKUP_START", backup_start)

@@ -31,7 +31,7 @@ said=$(pgbackrest repo-ls 2>&1) || case $said in
 *certificate*) fail "its bucket cannot be read: $(cause). Correct the certificate of the endpoint, or name its authority in caSecretRef" ;;
 *) fail "its bucket cannot be read: $(cause). Create the bucket, or correct the credentials or their permissions" ;;
 esac
-! printf '%s\n' "$said" | grep -qx 'archive\|backup' || fail "$place $taken"
+! has_backups || fail "$place $taken"
 said=$(pgbackrest repo-put "$PROBE" 2>&1 </dev/null) || [ $? = "$NO_SUCH_COMMAND" ] ||
     fail "its bucket cannot be written: $(cause). Allow the credentials to write to $place"
 # Without `repo-put`, this finds nothing to delete. So the script of the mark deletes a file too.

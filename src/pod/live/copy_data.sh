@@ -3,15 +3,10 @@
 # $ADVICE says what to do without a backup. It is empty for a new shard, whose poolers then create the first one.
 # $RETAINED lists the pods of a new shard whose volumes are older than the shard. $HAD_BACKUP is set after its first backup.
 set -eu
-# This directory exists while a copy is unfinished.
-STATE=/data/copy-data
-# This file lets an instance try the first backup again. The status counts the data of a failed attempt as the shard's.
-NEW=/data/of-a-new-shard
-# This file exists once an attempt has waited for a backup.
-AWAITED=/data/awaited-a-backup
 export PGDATA=/data/pg_data
+. "${0%/*}/lib.sh"
 export PGBACKREST_CONFIG=/dev/null PGBACKREST_STANZA=multigres PGBACKREST_PG1_PATH="$PGDATA"
-export PGBACKREST_LOCK_PATH="$STATE" PGBACKREST_SPOOL_PATH="$STATE" PGBACKREST_LOG_PATH="$STATE"
+export PGBACKREST_LOCK_PATH="$COPYING" PGBACKREST_SPOOL_PATH="$COPYING" PGBACKREST_LOG_PATH="$COPYING"
 
 fail() {
     printf '%s\n' "$1" | tee "${LAST_WORDS:-/dev/termination-log}"
@@ -19,7 +14,7 @@ fail() {
 }
 
 is_unfinished() {
-    [ -d "$STATE" ] || [ -f "$PGDATA/backup.manifest" ]
+    [ -d "$COPYING" ] || [ -f "$PGDATA/backup.manifest" ]
 }
 
 newest_backup() {
@@ -29,8 +24,8 @@ newest_backup() {
 # A shard counts as having data while its first backup still runs. Only one attempt waits for it, because the status shows no
 # failure during an attempt.
 awaited_backup() {
-    [ ! -e "$AWAITED" ] || return 0
-    : >"$AWAITED"
+    [ ! -e "$AWAITED_BACKUP" ] || return 0
+    : >"$AWAITED_BACKUP"
     end=$(($(date +%s) + 60))
     while sleep 2 && [ "$(date +%s)" -lt "$end" ]; do
         ! newest_backup | grep . || break
@@ -40,17 +35,18 @@ awaited_backup() {
 # True if the pooler may create an empty database.
 may_begin() {
     ! is_unfinished && [ -z "${HAD_BACKUP:-}" ] || return 1
-    [ ! -e "$NEW" ] || return 0
+    # The status counts the data of a failed first backup as the shard's.
+    [ ! -e "$OF_NEW_SHARD" ] || return 0
     [ -z "$ADVICE" ] || return 1
     [ -n "${RETAINED:-}" ] || return 0
     # The retained volumes may have data, unless this empty one is among them and has never waited for a backup.
-    [ ! -e "$AWAITED" ] && echo " $RETAINED " | grep -qF " $(uname -n) "
+    [ ! -e "$AWAITED_BACKUP" ] && echo " $RETAINED " | grep -qF " $(uname -n) "
 }
 
 copy() {
     newest=$(newest_backup)
     if [ -z "$newest" ] && may_begin; then
-        : >"$NEW"
+        : >"$OF_NEW_SHARD"
         exit 0
     fi
     newest=${newest:-$(awaited_backup)}
@@ -59,11 +55,11 @@ copy() {
         lost=${RETAINED:+. If it is lost, run kubectl multigres backup with --new-repository once the retained data of $RETAINED is served}
         fail "no backup can be read${why:+ ($why)}. ${ADVICE:-Make the repository readable$lost}"
     fi
-    mkdir -p "$STATE"
+    mkdir -p "$COPYING"
     # A pooler may have tried to start PostgreSQL on its partial copy.
     rm -f "$PGDATA/postmaster.pid"
     fetch --set="$newest" --type=standby --link-all --process-max=4 --log-level-console=info || {
-        why=$(sed -n 's/:$//; s/.*ERROR: \[[0-9]*\]: //p' "$STATE/multigres-restore.log" | tail -n 1)
+        why=$(sed -n 's/:$//; s/.*ERROR: \[[0-9]*\]: //p' "$COPYING/multigres-restore.log" | tail -n 1)
         fail "backup $newest cannot be copied${why:+ ($why)}. Check the size of the data volume, and the repository. If the backup is damaged, take a full one"
     }
 }
@@ -71,37 +67,37 @@ copy() {
 # Fails if the data does not fit the durability policy. See `single.sh`.
 check_policy() {
     if [ -f "${0%/*}/single.sh" ]; then
-        why=$(sh "${0%/*}/single.sh" check) || fail "$why"
-    elif [ -e "$PGDATA/multigres/single" ]; then
+        why=$(sh "${0%/*}/single.sh" check) || fail "${why:-its data could not be checked. See the log of this container}"
+    elif [ -e "$SINGLE" ]; then
         fail "the data is that of a single instance. Create the database with AT_LEAST_1 again, and restore it to a new one"
     fi
 }
 
 finish() {
-    mkdir -p "$STATE" "$PGDATA/multigres"
+    mkdir -p "$COPYING" "$PGDATA/multigres"
     heading='# Archive mode for pgbackrest backups'
-    sed "/^[[:space:]]*archive_\(mode\|command\)/d; /^$heading/d" "$PGDATA/postgresql.auto.conf" >"$STATE/settings"
+    sed "/^[[:space:]]*archive_\(mode\|command\)/d; /^$heading/d" "$PGDATA/postgresql.auto.conf" >"$COPYING/settings"
     printf '%s\n' '' "$heading" "archive_mode = 'on'" \
-        "archive_command = 'pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-push %p'" >>"$STATE/settings"
-    chmod 600 "$STATE/settings"
-    sync "$STATE/settings"
-    mv "$STATE/settings" "$PGDATA/postgresql.auto.conf"
-    echo initialized >"$PGDATA/multigres/MULTIGRES_INITIALIZED"
-    rm -rf "$PGDATA/backup.manifest" "$NEW" "$AWAITED" "$STATE"
+        "archive_command = 'pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-push %p'" >>"$COPYING/settings"
+    chmod 600 "$COPYING/settings"
+    sync "$COPYING/settings"
+    mv "$COPYING/settings" "$PGDATA/postgresql.auto.conf"
+    echo initialized >"$INITIALIZED"
+    rm -rf "$PGDATA/backup.manifest" "$OF_NEW_SHARD" "$AWAITED_BACKUP" "$COPYING"
 }
 
-[ ! -e /data/.multigres-bootstrap-in-progress ] || exit 0
+[ ! -e "$BOOTSTRAPPING" ] || exit 0
 # The data of an aborted rewind counts as an unfinished copy.
-if [ -e "$PGDATA.rewind" ]; then
+if [ -e "$PARTLY_REWOUND" ]; then
     # Without its newest commits, the instance could help to elect a primary that lacks them too.
     [ -n "${OTHERS_SERVE:-}" ] ||
         fail "its rewind was aborted, and its data is replaced only while the other instances serve writes. Bring them back"
-    mkdir -p "$STATE"
-    rm -f "$PGDATA/global/pg_control" "$PGDATA.rewind"
+    mkdir -p "$COPYING"
+    rm -f "$PGDATA/global/pg_control" "$PARTLY_REWOUND"
 fi
 if [ -e "$PGDATA" ] && ! is_unfinished; then
     files=$(ls -A "$PGDATA")
-    [ -z "$files" ] || { check_policy; exec rm -f "$NEW"; }
+    [ -z "$files" ] || { check_policy; exec rm -f "$OF_NEW_SHARD"; }
 fi
 
 # A shell handles signals at once only in `wait`. The other processes end with the container.

@@ -7,7 +7,7 @@
 set -fu
 export PGBACKREST_STANZA=multigres PGBACKREST_LOG_LEVEL_FILE=off
 export PGBACKREST_LOG_LEVEL_CONSOLE=error PGBACKREST_LOG_LEVEL_STDERR=off
-path=${PGBACKREST_REPO1_PATH:-$(sed -n 's/^repo1-path=//p' "$PGBACKREST_CONFIG")}
+path=${PGBACKREST_REPO1_PATH:-$(sed -n 's/^repo1-path=//p' "$PGBACKREST_CONFIG")} || exit
 
 fail() {
     printf '%s\n' "$1"
@@ -18,14 +18,15 @@ fail() {
 list() {
     said=$(pgbackrest repo-ls "$@") ||
         fail "its bucket cannot be read: $(cause). Create the bucket, or correct the credentials or their permissions"
-    said=$(printf '%s\n' "$said" | sed '/^P[0-9]*  *WARN: /d')
+    said=$(printf '%s\n' "$said" | sed '/^P[0-9]*  *WARN: /d') || fail 'sed has failed'
 }
 
 # Sets $own to the most complete mark of the owner, and $stranger to that of another. The last part may be unknown.
 look() {
     list owner
     own='' stranger=''
-    for mark in $(printf '%s\n' "$said" | tr -c 'A-Za-z0-9._\n-' '?' | cut -c 1-200); do
+    marks=$(printf '%s\n' "$said" | LC_ALL=C sed -E 's/[^A-Za-z0-9._-]/?/g; s/^(.{200}).*/\1/') || fail 'sed has failed'
+    for mark in $marks; do
         if [ "$mark" = "$OWNER" ] || [ "${mark%_*}_" = "$OWNER" ]; then
             own=$OWNER
         elif [ "$mark" = "${OWNER%_*}_" ]; then
@@ -45,7 +46,7 @@ look
 if [ -n "$IS_NEW" ]; then
     # Existing backups go to the database that has their data, not to a new one.
     list
-    ! printf '%s\n' "$said" | grep -qx 'archive\|backup' || exit 0
+    ! has_backups || exit 0
 elif [ "$own" = "$OWNER" ]; then
     exit 0
 fi

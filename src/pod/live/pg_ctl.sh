@@ -3,39 +3,53 @@
 set -eu
 directory=${0%/*}
 PATH=${PATH#"$directory:"}
-VOLUME=${PGDATA%/*}
-
-control() {
-    LC_ALL=C pg_controldata "$PGDATA" | sed -n "s/^$1: *//p"
-}
-
-bytes() {
-    echo $((0x${1%/*} * 4294967296 + 0x${1#*/}))
-}
+. "${0%/*}/lib.sh"
 
 # A standby that has diverged still gets the history files of its primary. With them, it cannot start again, and only a
 # running one is rewound or takes part in an election. A history that continues its WAL must stay, or it would hide commits.
 remove_foreign_histories() {
-    for history in $(ls -r "$PGDATA/pg_wal" 2>/dev/null | grep -x '[0-9A-F]\{8\}\.history'); do
-        own=$(control "Min recovery ending loc's timeline") end=$(bytes "$(control 'Minimum recovery ending location')")
+    set --
+    for history in "$PGDATA"/pg_wal/????????.history; do
+        [ ! -f "$history" ] || set -- "${history##*/}" "$@"
+    done
+    for history; do
+        reached=$(control "Min recovery ending loc's timeline" 'Minimum recovery ending location')
+        end=$(bytes_of "${reached#*"$NEWLINE"}")
         if [ "$end" = 0 ]; then
-            own=$(control "Latest checkpoint's TimeLineID") end=$(($(bytes "$(control 'Latest checkpoint location')") + 1))
+            reached=$(control "Latest checkpoint's TimeLineID" 'Latest checkpoint location')
+            end=$(($(bytes_of "${reached#*"$NEWLINE"}") + 1))
         fi
-        fork=$(sed -n "s/^$own[[:blank:]]\([0-9A-F/]*\).*/\1/p" "$PGDATA/pg_wal/$history")
-        [ $((0x${history%.*})) -gt "$own" ] && [ "$(bytes "${fork:-0/0}")" -lt "$end" ] || return 0
+        own=${reached%"$NEWLINE"*}
+        ancestors=$(cat "$PGDATA/pg_wal/$history")
+        fork=$(left_at "$own" "$ancestors")
+        [ "$(timeline_of "$history")" -gt "$own" ] && [ "${fork:-0}" -lt "$end" ] || return 0
         echo "$history is removed, because this instance has diverged from that timeline" >&2
         rm "$PGDATA/pg_wal/$history"
     done
 }
 
+# A server refuses to start with fewer replication slots than its data has, and a standby with a lower limit than its primary had.
+needed_limits() {
+    set -- "$PGDATA"/pg_replslot/*
+    [ ! -e "$1" ] || echo "max_replication_slots=$#"
+    [ -f "$PGDATA/standby.signal" ] || return 0
+    noted=$(control 'max_connections setting' 'max_worker_processes setting' 'max_wal_senders setting' \
+        'max_prepared_xacts setting' 'max_locks_per_xact setting')
+    set -- connections worker_processes wal_senders prepared_transactions locks_per_transaction
+    for value in $noted; do
+        echo "max_$1=$value"
+        shift
+    done
+}
+
 include() {
     line="include_if_exists = '$1'"
-    grep -qxF "$line" "$PGDATA/postgresql.conf" || printf '\n%s\n' "$line" >>"$PGDATA/postgresql.conf"
+    has_line "$PGDATA/postgresql.conf" -xF "$line" || printf '\n%s\n' "$line" >>"$PGDATA/postgresql.conf"
 }
 
 # The password file has only the role of the present pooler, which may be another one than before.
 follow_as_the_pooler() {
-    role=$(cut -d : -f 4 "$VOLUME/pgbackrest/pgbackrest.pgpass" 2>/dev/null) || return 0
+    role=$(cut -d : -f 4 "$PASSWORDS" 2>/dev/null) || return 0
     settings=$PGDATA/postgresql.auto.conf
     if [ "${role:-*}" != '*' ] && grep -s ^primary_conninfo "$settings" | grep -qvF "user=$role "; then
         sed "/^primary_conninfo/s/user=[a-z_]*/user=$role/" "$settings" >"$settings.tmp"
@@ -61,8 +75,9 @@ access_rules() {
 # True for a primary whose pooler has a role of its own, and so needs no rule for clients.
 can_wait_for_standby() {
     [ -n "${POOLER_ROLE:-}" ] && [ ! -f "$PGDATA/standby.signal" ] &&
-        grep -qsx "pg1-user *= *$POOLER_ROLE" "$VOLUME/pgbackrest/pgbackrest.conf" &&
-        [ -n "$(postgres -C synchronous_standby_names -D "$PGDATA")" ]
+        has_line "$BACKUP_SETTINGS" -x "pg1-user *= *$POOLER_ROLE" || return 1
+    standbys=$(postgres -C synchronous_standby_names -D "$PGDATA") || unknown synchronous_standby_names
+    [ -n "$standbys" ]
 }
 
 # A primary that starts again shows the commits that were still waiting for a standby. A client that repeats one would find
@@ -70,9 +85,10 @@ can_wait_for_standby() {
 keep_clients_out() {
     rules=$VOLUME/pg_hba.conf
     mv "$rules" "$rules.open"
-    { echo "# start $$" && access_rules /dev/null | sed "s/^\([a-z]*\)  *all  *[^ ]*/\1 all $POOLER_ROLE/"; } >"$rules"
-    while grep -qxF "# start $$" "$rules"; do
-        if psql -Xw -h "$VOLUME/pg_sockets" -U "$POOLER_ROLE" -d postgres -c "do '
+    general=$(access_rules /dev/null)
+    printf '%s\n' "# start $$" "$general" | sed "s/^\([a-z]*\)  *all  *[^ ]*/\1 all $POOLER_ROLE/" >"$rules"
+    while read -r first <"$rules" && [ "$first" = "# start $$" ]; do
+        if psql -Xw -h "$SOCKETS" -U "$POOLER_ROLE" -d postgres -c "do '
             declare written pg_lsn := pg_current_wal_flush_lsn();
             begin
               while not exists (select from pg_stat_get_wal_senders() where sync_priority > 0 and flush_lsn >= written) loop
@@ -81,12 +97,12 @@ keep_clients_out() {
             end'"; then
             mv "$rules.open" "$rules" && pg_ctl reload -D "$PGDATA"
         fi
-        sleep 0.3
+        sleep 0.3 || :
     done </dev/null >/dev/null 2>&1 &
 }
 
 if [ "$1" = start ]; then
-    if [ -e "$PGDATA.rewind" ]; then
+    if [ -e "$PARTLY_REWOUND" ]; then
         echo "the data is only partly rewound, so PostgreSQL must not start; wait for the rewind, or recreate the instance" >&2
         exit 1
     fi
@@ -94,23 +110,18 @@ if [ "$1" = start ]; then
     # The data may be older than the parameters, or come from a backup that is.
     include "$directory/postgresql.conf"
     # See `pg_rewind`.
-    [ ! -f "$VOLUME/synchronous.conf" ] || include "$VOLUME/synchronous.conf"
+    [ ! -f "$SYNCHRONOUS" ] || include "$SYNCHRONOUS"
     follow_as_the_pooler
     if [ -f "$directory/single.sh" ]; then
         exec 9>>"$VOLUME/single.lock"
         sh "$directory/single.sh" prepare
     fi
 
-    # A server refuses to start with fewer replication slots than its data has.
-    limits="max_replication_slots=$(ls "$PGDATA/pg_replslot" | wc -l)"
-    if [ -f "$PGDATA/standby.signal" ]; then
-        [ -f "$PGDATA/backup_label" ] || remove_foreign_histories
-        # A standby refuses to start with a lower limit than its primary had, which its data has noted.
-        limits="$limits $(LC_ALL=C pg_controldata "$PGDATA" |
-            sed -n 's/_xact\(s*\) setting/_transaction\1 setting/; s/^\(max_[a-z_]*\) setting: */\1=/p')"
-    fi
-    for limit in $limits; do
-        [ "$(postgres -C "${limit%=*}" -D "$PGDATA")" -ge "${limit#*=}" ] || set -- "$@" -o "-c $limit"
+    [ ! -f "$PGDATA/standby.signal" ] || [ -f "$PGDATA/backup_label" ] || remove_foreign_histories
+    # If a limit or its setting is unknown, the server checks it by itself.
+    for limit in $(needed_limits); do
+        setting=$(postgres -C "${limit%=*}" -D "$PGDATA") || continue
+        [ "$setting" -ge "${limit#*=}" ] || set -- "$@" -o "-c $limit"
     done
 
     # These are not among the parameters, because older pods read those too, and would not start without the files.

@@ -9,13 +9,12 @@
 # that nothing is to do, so that the pooler starts PostgreSQL again. Without an answer, nothing is rewound either.
 #
 # Data that is partly rewound is unusable too, even if it starts. So a rewind outlives a caller that gives up, and the file
-# UNFINISHED stays beside the data if it is aborted anyway. `pg_ctl` then starts no server, and `copy-data` replaces the data.
+# PARTLY_REWOUND stays beside the data if it is aborted anyway. `pg_ctl` then starts no server, and `copy-data` replaces the data.
 set -eu
 PATH=${PATH#"${0%/*}:"}
-UNFINISHED=$PGDATA.rewind
-VOLUME=${PGDATA%/*}
-# The WAL that the last REWINDS have discarded stays in the directory KEPT, up to the first SEGMENTS of each.
-KEPT=$VOLUME/rewound REWINDS=3 SEGMENTS=8
+. "${0%/*}/lib.sh"
+# The WAL that the last REWINDS have discarded is kept, up to the first SEGMENTS of each.
+REWINDS=3 SEGMENTS=8
 
 refuse() {
     echo "$1" >&2
@@ -28,11 +27,6 @@ doubt() {
     [ -n "$is_dry" ] || refuse "nothing is rewound, because $1"
     echo "no rewind required: $1"
     exit
-}
-
-# Prints the values of the lines of `pg_controldata` that are named $1 or $2.
-control() {
-    LC_ALL=C pg_controldata "$PGDATA" | sed -n "s/^\($1\|$2\): *//p"
 }
 
 # Prints `standby`, `acknowledged`, or the timeline of a primary whose commits no standby acknowledges.
@@ -57,9 +51,9 @@ check_source() {
     '' | *[!0-9A-F]*) doubt "the source does not tell if it is the primary" ;;
     *)
         # After a crash, a new timeline may have no checkpoint yet.
-        own=$(control "Latest checkpoint's TimeLineID" "Min recovery ending loc's timeline" | sort -n | tail -n 1)
-        [ "${own:-0}" -gt 0 ] || doubt "the timeline of the data cannot be read"
-        [ "$((0x$state))" -lt "$own" ] || return 0
+        own=$(control "Latest checkpoint's TimeLineID" "Min recovery ending loc's timeline" 2>/dev/null) ||
+            doubt "the timeline of the data cannot be read"
+        [ $((0x$state)) -lt "${own%"$NEWLINE"*}" ] || [ $((0x$state)) -lt "${own#*"$NEWLINE"}" ] || return 0
         ;;
     esac
     echo "no rewind required: the source is a deposed primary"
@@ -69,62 +63,56 @@ check_source() {
 # After a rewind, the pooler resets the synchronous standbys, but still believes that they are set. So it would not set them
 # for its next promotion, and commits would have one copy. `pg_ctl` makes them the default.
 save_synchronous_standbys() {
-    if line=$(grep -s "^synchronous_standby_names = '[^']" "$PGDATA/postgresql.auto.conf"); then
-        printf '%s\n' "$line" >"$VOLUME/synchronous.new"
-        sync "$VOLUME/synchronous.new"
-        mv "$VOLUME/synchronous.new" "$VOLUME/synchronous.conf"
-    fi
-}
-
-# Prints the number of the segment with the position $1.
-segment() {
-    echo $((0x${1%/*} << 8 | 0x${1#*/} >> 24))
+    setting="^synchronous_standby_names = '[^']"
+    has_line "$PGDATA/postgresql.auto.conf" "$setting" || return 0
+    grep "$setting" "$PGDATA/postgresql.auto.conf" >"$SYNCHRONOUS.new"
+    sync "$SYNCHRONOUS.new"
+    mv "$SYNCHRONOUS.new" "$SYNCHRONOUS"
 }
 
 # Copies the WAL after the position $1 of timeline $2, and leaves a notice for the operator.
 keep_wal() {
-    directory=$KEPT/$(date -u +%Y%m%dT%H%M%SZ) first=$(segment "$1") found=0 kept=0
-    printf '%s\n' "$KEPT"/*Z | sort -r | tail -n "+$REWINDS" | while read -r old; do rm -r "$old"; done
+    directory=$DISCARDED_WAL/$(date -u +%Y%m%dT%H%M%SZ)
+    first=$(($(bytes_of "$1") / SEGMENT * SEGMENT)) found=0 kept=0
+    printf '%s\n' "$DISCARDED_WAL"/*Z | sort -r | tail -n "+$REWINDS" | while read -r old; do rm -r "$old"; done
     mkdir -p "$directory"
     for file in "$PGDATA"/pg_wal/????????????????????????; do
-        # A file that waits to be used again has another position in its header. The control file does not tell where the
-        # WAL ends, because a standby may have more than it has replayed.
-        address=$(od -An -tu8 -j8 -N8 "$file" 2>/dev/null) || continue
+        # The control file does not tell where the WAL ends, because a standby may have more than it has replayed.
         name=${file##*/}
-        number=${name#????????}
-        number=$((0x${number%????????} << 8 | 0x${number#????????}))
-        [ $((0x${name%????????????????} >= $2 && number >= first && number == ${address:-0} >> 24)) = 1 ] || continue
+        [ -e "$file" ] && [ $(($(timeline_of "$name") >= $2 && $(start_of "$name") >= first)) = 1 ] || continue
+        has_segment "$name" || continue
         found=$((found + 1))
         # The rewind needs space too.
-        free=$(($(stat -f -c '%a * %S' "$KEPT") >> 20))
+        free=$(($(stat -f -c '%a * %S' "$DISCARDED_WAL") >> 20))
         if [ "$kept" -lt "$SEGMENTS" ] && [ "$free" -gt 256 ]; then
             cp "$file" "$directory"
             sync "$directory/$name"
             kept=$((kept + 1))
         fi
     done
-    echo "after $1 on timeline $2; $directory has $kept of its $found segments" >"$KEPT/notice"
+    echo "after $1 on timeline $2; $directory has $kept of its $found segments" >"$DISCARDED_WAL/notice"
 }
 
 case " $* " in
 *' --dry-run '*) is_dry=yes ;;
 *) is_dry= ;;
 esac
-[ ! -e "$UNFINISHED" ] || refuse "an earlier rewind is still running, or was aborted"
+[ ! -e "$PARTLY_REWOUND" ] || refuse "an earlier rewind is still running, or was aborted"
 save_synchronous_standbys
 if [ -n "${POOLER_ROLE:-}" ]; then
     # pgctld passes the password with which it was started.
-    PGPASSWORD=$(cut -d : -f 5- "$VOLUME/pgbackrest/pgbackrest.pgpass")
+    PGPASSWORD=$(cut -d : -f 5- "$PASSWORDS")
     export PGPASSWORD
     # A primary that waits for its first standby admits no other role.
-    if [ "${1-}" = --source-server ] && [ -e "$PGDATA/has_pooler_role" ]; then
+    if [ "${1-}" = --source-server ] && [ -e "$HAS_POOLER_ROLE" ]; then
         server="$2 user=$POOLER_ROLE"
         shift 2
         set -- --source-server "$server" "$@"
     fi
 fi
 [ "${1-}" != --source-server ] || check_source "$2"
-if [ "${1-}" = --source-server ] && [ "$(cat "$PGDATA/PG_VERSION")" -lt 16 ]; then
+read -r major <"$PGDATA/PG_VERSION"
+if [ "${1-}" = --source-server ] && [ "$major" -lt 16 ]; then
     psql -Xwq -d "$2" -c CHECKPOINT
 fi
 [ -z "$is_dry" ] || exec pg_rewind "$@"
@@ -134,7 +122,7 @@ if [ "${1-}" = --source-server ]; then
     [ "${trial#*rewinding from}" = "$trial" ] || keep_wal "${fork% *}" "${fork#* }"
 fi
 (
-    : >"$UNFINISHED"
+    : >"$PARTLY_REWOUND"
     sync "$VOLUME"
     code=0
     output=$(LC_ALL=C pg_rewind "$@" 2>&1) || code=$?
@@ -147,7 +135,7 @@ fi
     fi
     # pg_rewind changes nothing before it prints these words.
     if [ "$code" = 0 ] || [ "${output#*rewinding from}" = "$output" ]; then
-        rm "$UNFINISHED"
+        rm "$PARTLY_REWOUND"
         sync "$VOLUME"
     fi
     printf '%s\n' "$output"

@@ -19,25 +19,10 @@
 # While this script runs, an instance is not promoted, and streams nothing. So a standby that accepts connections does not wait
 # for a repository that hangs.
 set -eu
-
-# The pooler's record of its promise. The path is relative to PostgreSQL's directory, in which this script runs.
-PROMISE=../consensus_term.json
-
-# This file has the seconds that the repository gets for a segment, if it has been too slow for the usual ones.
-PATIENCE=../archive-patience
-# This file has the time of the last timeout or error. After one, the repository is left alone for a round of PostgreSQL's attempts.
-TIMEOUT=../archive-timeout
-
-# This file has the time at which the data was copied from a backup. The instance votes only once it has later WAL.
-COPIED=../copied
-
-# Bytes of a segment.
-SIZE=16777216
-
-# Converts the two hexadecimal halves of a WAL position to bytes.
-position() {
-    echo $((0x$1 * 4294967296 + 0x$2))
-}
+PGDATA=$PWD
+. "${0%/*}/lib.sh"
+# A standby asks again. Any other recovery takes a code below 126 for the end of the archive.
+[ ! -f recovery.signal ] || CODE_OF_UNKNOWN=255
 
 # Prints the newest history file of this instance.
 own_history() {
@@ -46,11 +31,12 @@ own_history() {
 }
 
 ask_primary() {
-    PGCONNECT_TIMEOUT=5 psql -XwAt -d "$(postgres -C primary_conninfo -D .) replication=true" -c "$1"
+    PGCONNECT_TIMEOUT=5 psql -XwAt -d "$primary replication=true" -c "$1"
 }
 
 # Prints the history of the primary. Its own timeline ends before the segment in which it writes, which can be streamed.
 primary_history() {
+    primary=$(postgres -C primary_conninfo -D .) || return
     system=$(ask_primary IDENTIFY_SYSTEM) || return
     IFS='|' read -r _ timeline at _ <<END
 $system
@@ -59,14 +45,7 @@ END
         file=$(ask_primary "TIMELINE_HISTORY $timeline") || return
         echo "${file#*|}"
     fi
-    printf '%s %s/%X\n' "$timeline" "${at%/*}" $((0x${at#*/} / SIZE * SIZE))
-}
-
-# Prints the position at which the history $2 leaves timeline $1, if it does.
-left_at() {
-    echo "$2" | while read -r timeline at _; do
-        [ "$timeline" != "$1" ] || position "${at%/*}" "${at#*/}"
-    done
+    echo "$timeline $(position_of $(($(bytes_of "$at") / SEGMENT * SEGMENT)))"
 }
 
 # True if the pooler has promised to ignore terms below a number.
@@ -83,15 +62,14 @@ has_promised() {
 # True while data from a backup is not consistent yet.
 is_restoring() {
     [ ! -f backup_label ] || return 0
-    LC_ALL=C pg_controldata . 2>/dev/null | while read -r subject aspect detail position; do
-        [ "$subject $aspect $detail" != "Backup start location:" ] || [ "$position" = 0/0 ] || echo restoring
-    done | read -r _
+    start=$(control 'Backup start location') || exit
+    [ "$start" != 0/0 ]
 }
 
 is_rewound() {
     label=backup_label
     [ -f "$label" ] || label=backup_label.old
-    grep -qsx 'BACKUP METHOD: pg_rewind' "$label"
+    has_line "$label" -x 'BACKUP METHOD: pg_rewind'
 }
 
 # True if a setting has a value. The last of its lines counts.
@@ -132,8 +110,8 @@ is_newer() {
 time_limit() {
     if [ -f recovery.signal ] || ! is_open; then
         echo 0
-    elif [ "${1%.history}" = "$1" ] && [ -s "$PATIENCE" ] && is_newer "$PATIENCE" 30; then
-        cat "$PATIENCE"
+    elif [ "${1%.history}" = "$1" ] && [ -s "$ARCHIVE_PATIENCE" ] && is_newer "$ARCHIVE_PATIENCE" 30; then
+        cat "$ARCHIVE_PATIENCE"
     else
         echo 3
     fi
@@ -141,38 +119,43 @@ time_limit() {
 
 fetch() {
     seconds=$(time_limit "$1") code=0
-    [ "$seconds" = 0 ] || ! is_newer "$TIMEOUT" 7 || leave_out "$1" "the repository has just failed"
+    # After a failure, the repository is left alone for a round of PostgreSQL's attempts.
+    [ "$seconds" = 0 ] || ! is_newer "$ARCHIVE_TIMEOUT" 7 || leave_out "$1" "the repository has just failed"
     timeout --foreground -s KILL "$seconds" \
         pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-get "$1" "$2" || code=$?
     case $seconds/$code/$1 in
     0/*) ;;
     */137/* | */124/*)
         # A repository that is only slow gets more time, until the instance has caught up.
-        [ "${1%.history}" != "$1" ] || echo $((seconds < 96 ? seconds * 2 : seconds)) >"$PATIENCE" || :
-        touch "$TIMEOUT" || :
+        [ "${1%.history}" != "$1" ] || echo $((seconds < 96 ? seconds * 2 : seconds)) >"$ARCHIVE_PATIENCE" || :
+        touch "$ARCHIVE_TIMEOUT" || :
         leave_out "$1" "the repository has not delivered it in $seconds s"
         ;;
-    */0/????????????????????????) [ "$seconds" = 3 ] || touch "$PATIENCE" || : ;;
+    */0/????????????????????????) [ "$seconds" = 3 ] || touch "$ARCHIVE_PATIENCE" || : ;;
     */[01]/*) ;;
-    *) touch "$TIMEOUT" || : ;;
+    *) touch "$ARCHIVE_TIMEOUT" || : ;;
     esac
     return "$code"
 }
 
 # True if this instance's own copy of segment $1 has a record from the position $2 on.
 goes_beyond() {
-    case $(pg_waldump --start="$(printf %X/%X $(($2 >> 32)) $(($2 & 0xFFFFFFFF)))" --limit=1 "pg_wal/$1" 2>&1) in
+    [ -e "pg_wal/$1" ] || return 1
+    code=0
+    said=$(LC_ALL=C pg_waldump --start="$(position_of "$2")" --limit=1 "pg_wal/$1" 2>&1) || code=$?
+    case $code/$said in
     *rmgr:*) return 0 ;;
+    # The WAL ends before that position or within its record, or the file was never written.
+    0/* | 1/*'could not find'* | 1/*'error in WAL record'* | 1/*'WAL segment size'*) return 1 ;;
     esac
-    return 1
+    unknown "segment $1: $said"
 }
 
 # Fetches a segment, and keeps only what was written before the fork at the position $3.
 fetch_until() {
-    number=${1#????????}
-    bytes=$(($3 - $(position "${number%????????}" "${number#????????}000000")))
+    bytes=$(($3 - $(start_of "$1")))
     [ "$bytes" -gt 0 ] || leave_out "$1" "the timeline has ended by then"
-    if [ "$bytes" -ge "$SIZE" ]; then
+    if [ "$bytes" -ge "$SEGMENT" ]; then
         fetch "$1" "$2"
         return
     fi
@@ -182,7 +165,7 @@ fetch_until() {
     fetch "$1" "$2" || fetch "$1.partial" "$2"
     echo "segment $1 ends after $bytes bytes, where the timeline was left" >&2
     truncate -s "$bytes" "$2"
-    truncate -s "$SIZE" "$2"
+    truncate -s "$SEGMENT" "$2"
 }
 
 if [ -f backup_label ] && ! is_rewound; then
@@ -209,9 +192,9 @@ case $1 in
         is_set primary_conninfo || leave_out "$1" "a member of the cohort has no primary to follow yet"
         history=$(primary_history) || leave_out "$1" "the primary does not answer"
     else
-        history=$(own_history)
+        history=$(own_history) || unknown 'its history'
     fi
-    left=$(left_at $((0x${1%????????????????})) "$history")
+    left=$(left_at "$(timeline_of "$1")" "$history")
     if [ -n "$left" ]; then
         fetch_until "$1" "$2" "$left"
         exit

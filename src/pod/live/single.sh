@@ -2,10 +2,7 @@
 # `check` fails, and says why, if the only instance of a shard must not serve its data. `prepare` also makes it the primary.
 # $POD is the pod of that instance, $POOLER the id of its pooler, and $DATABASE the database with the consensus.
 set -eu
-VOLUME=${PGDATA%/*}
-# This file is empty while the instance becomes the primary, and then has the id of its pooler. It is part of each later
-# backup, and a restore removes it.
-MARK=$PGDATA/multigres/single
+. "${0%/*}/lib.sh"
 RESTORE='run kubectl multigres restore, which recovers what was archived'
 
 refuse() {
@@ -14,13 +11,13 @@ refuse() {
 }
 
 archived() {
-    pgbackrest --stanza=multigres --config="${PGBACKREST_CONFIG:-$VOLUME/pgbackrest/pgbackrest.conf}" \
+    pgbackrest --stanza=multigres --config="${PGBACKREST_CONFIG:-$BACKUP_SETTINGS}" \
         --io-timeout=10 --recurse repo-ls archive/multigres
 }
 
 # True if a copy of a backup may lack commits. The instance has archived a new timeline before it accepted the first one.
 may_lack_commits() {
-    [ ! -s "$MARK" ] || return 0
+    [ ! -s "$SINGLE" ] || return 0
     timeline=$(sed -n 's/^START TIMELINE: //p' "$PGDATA/backup_label")
     [ -n "$timeline" ] || return 0
     files=$(archived) || refuse 'the archive cannot be read. Make the repository readable'
@@ -28,31 +25,40 @@ may_lack_commits() {
     return 1
 }
 
+# Prints the line of its arguments that sorts last.
+last_of() {
+    sorted=$(printf '%s\n' "$@" | LC_ALL=C sort) || unknown 'the order of the segments'
+    echo "$sorted" | tail -n 1 || unknown 'the order of the segments'
+}
+
 # True if the data has not written the newest segment of the archive, whose name there has its checksum. PostgreSQL
 # removes old segments, and keeps unwritten ones ready. An archive that cannot be read does not stop the database.
 is_behind_archive() {
-    newest=$(archived | sed -nE 's/.*\/([0-9A-F]{24}-[0-9a-f]{40})(\.[a-z0-9]+)?$/\1/p' | LC_ALL=C sort | tail -n 1)
+    files=$(archived) || return 1
+    files=$(echo "$files" | sed -nE 's/.*\/([0-9A-F]{24}-[0-9a-f]{40})(\.[a-z0-9]+)?$/\1/p') || unknown 'the archive'
+    newest=$(last_of "$files") || exit
     [ -n "$newest" ] || return 1
     segment=$PGDATA/pg_wal/${newest%-*}
     if [ -f "$segment" ]; then
         [ "$(sha1sum <"$segment")" != "${newest#*-}  -" ]
     else
-        [ "$(printf '%s\n' "$segment" "$PGDATA"/pg_wal/0* | LC_ALL=C sort | tail -n 1)" = "$segment" ]
+        last=$(last_of "$segment" "$PGDATA"/pg_wal/0*) || exit
+        [ "$last" = "$segment" ]
     fi
 }
 
 # True if the data has served with standbys. The first backup of a new or restored shard has neither setting.
 was_replicated() {
-    grep -Eqs "^(synchronous_standby_names|primary_conninfo) = '[^']" "$PGDATA/postgresql.auto.conf"
+    has_line "$PGDATA/postgresql.auto.conf" -E "^(synchronous_standby_names|primary_conninfo) = '[^']"
 }
 
 check() {
     [ "$(uname -n)" = "$POD" ] || refuse "with AT_LEAST_1, only pod $POD may run. Remove this instance"
-    if [ -e "$VOLUME/.multigres-bootstrap-in-progress" ]; then
+    if [ -e "$BOOTSTRAPPING" ]; then
         [ -z "$HAD_BACKUP" ] || refuse 'the data is lost, and no backup can be read. Bring one of them back'
         # The pooler discards this data after the first backup.
         exit 0
-    elif [ ! -e "$MARK" ] && { [ ! -f "$PGDATA/backup_label" ] || was_replicated; }; then
+    elif [ ! -e "$SINGLE" ] && { [ ! -f "$PGDATA/backup_label" ] || was_replicated; }; then
         refuse "the data is from a shard with several instances, and may lack commits. Create the database with its former durabilityPolicy, or $RESTORE"
     elif [ -f "$PGDATA/backup_label" ]; then
         ! may_lack_commits ||
@@ -62,21 +68,22 @@ check() {
 
 sql() {
     PGOPTIONS='-c search_path=pg_catalog -c statement_timeout=0 -c default_transaction_read_only=off' \
-        psql -XwqAt -v ON_ERROR_STOP=1 -v pooler="$POOLER" -h "$VOLUME/pg_sockets" -p 5432 -U postgres -d "$DATABASE"
+        psql -XwqAt -v ON_ERROR_STOP=1 -v pooler="$POOLER" -h "$SOCKETS" -p "$PORT" -U postgres -d "$DATABASE"
 }
 
-# Promotes the data, and writes the rule of the consensus, while neither the pooler nor a client can log in.
+# Promotes the data, and writes the rule of the consensus, while neither the pooler nor a client can log in. The marker is
+# empty meanwhile.
 appoint() {
-    mkdir -p "${MARK%/*}"
-    touch "$MARK"
-    sync "$MARK" "${MARK%/*}"
+    mkdir -p "${SINGLE%/*}"
+    touch "$SINGLE"
+    sync "$SINGLE" "${SINGLE%/*}"
     [ ! -f "$PGDATA/standby.signal" ] || mv "$PGDATA/standby.signal" "$PGDATA/recovery.signal"
     echo 'local all postgres trust' >"$VOLUME/single_hba.conf"
     # The socket is the usual one, because the check for hangs uses it. A hot standby would need the limits of the backup.
-    pg_ctl start -s -t 86400 -D "$PGDATA" -l "${POSTGRESQL_LOG:-/dev/null}" -o "-c listen_addresses= -c port=5432" \
-        -o "-c unix_socket_directories=$VOLUME/pg_sockets -c hba_file=$VOLUME/single_hba.conf -c hot_standby=off"
+    pg_ctl start -s -t 86400 -D "$PGDATA" -l "${POSTGRESQL_LOG:-/dev/null}" -o "-c listen_addresses= -c port=$PORT" \
+        -o "-c unix_socket_directories=$SOCKETS -c hba_file=$VOLUME/single_hba.conf -c hot_standby=off"
     trap 'pg_ctl stop -s -D "$PGDATA"' EXIT
-    until pg_isready -q -h "$VOLUME/pg_sockets" -p 5432 -U postgres -d "$DATABASE"; do
+    until pg_isready -q -h "$SOCKETS" -p "$PORT" -U postgres -d "$DATABASE"; do
         pg_ctl status -D "$PGDATA" >/dev/null
         sleep 0.2
     done
@@ -92,13 +99,13 @@ SQL
     for file in "$PGDATA"/pg_wal/archive_status/*.history.ready; do
         [ ! -e "$file" ] || refuse 'the new timeline is not archived. Make the repository writable'
     done
-    echo "$POOLER" >"$MARK"
-    sync "$MARK"
+    echo "$POOLER" >"$SINGLE"
+    sync "$SINGLE"
 }
 
 check
 if [ "$1" = check ]; then
-    if [ -s "$MARK" ] && is_behind_archive; then
+    if [ -s "$SINGLE" ] && is_behind_archive; then
         refuse "the volume was rolled back, and lacks commits that are archived. Bring the newer volume back, or $RESTORE"
     fi
     exit 0
@@ -106,6 +113,6 @@ fi
 # A pod that was deleted by force may still run, and PostgreSQL's own lock does not reach into other pods. The caller has
 # opened file 9 on the volume. The server inherits it, and so holds this lock until its last process ends.
 flock -w 3 9 || refuse 'another server may still use this volume. Wait until the former pod has ended'
-grep -qsxF "$POOLER" "$MARK" || appoint
+grep -qsxF "$POOLER" "$SINGLE" || appoint
 # Nobody would promote a standby.
 rm -f "$PGDATA/standby.signal"

@@ -5,6 +5,7 @@ use std::process::Command;
 
 use super::*;
 use crate::build::container::WITH_PATH;
+use crate::build::instance::scripts::beside_library;
 
 /// Replaces PostgreSQL's programs in tests. `pg_controldata` prints the file `noted`, with the limits that the
 /// data needs. `postgres` prints a parameter from the included file, or else 60.
@@ -78,6 +79,7 @@ fn with_scripts<const N: usize>(version: u32, programs: [(&str, &str); N], comma
     for name in ["etc", "data"] {
         fs::create_dir(at(name)).unwrap();
     }
+    beside_library(&at("etc"));
     for (name, script) in [PG_REWIND, (PG_CTL_FILE, PG_CTL)] {
         program(&at("etc").join(name), script);
     }
@@ -136,7 +138,8 @@ fn no_instance_is_rewound_to_a_deposed_primary() {
 
 #[test]
 fn nothing_is_rewound_without_an_answer() {
-    let timeline = r#"echo "Latest checkpoint's TimeLineID: 1""#;
+    let timeline =
+        r#"echo "Latest checkpoint's TimeLineID: 1"; echo "Min recovery ending loc's timeline: 0""#;
     for (psql, control, trial, expected) in [
         ("exit 2", timeline, 0, "the source does not tell"),
         ("echo acknowledged; exit 2", timeline, 0, "the source does not tell"),
@@ -288,6 +291,7 @@ fn run(parameters: &StringMap, action: &str, further: &[&str]) -> (Vec<String>, 
     for (name, script) in PROGRAMS {
         program(&at("bin").join(name), &format!("#!/bin/sh\n{script}\n"));
     }
+    beside_library(&at("etc"));
     for (name, text) in included(parameters) {
         program(&at("etc").join(name), &text);
     }

@@ -5,6 +5,7 @@ use multigres_crds::v1alpha1::DurabilityPolicy;
 use tempfile::TempDir;
 
 use super::*;
+use crate::build::instance::scripts::beside_library;
 
 /// Replaces the programs, and defines the states of a volume.
 const PRELUDE: &str = r#"POD=pod-0 POOLER=a_b-0 DATABASE=app HAD_BACKUP='' PGDATA=./data archive=''
@@ -25,7 +26,11 @@ pushed() { archive=17-1/0/0000000A000000000000000$1-$(echo "$2" | sha1sum | cut 
 fn run(verb: &str, state: &str) -> (Output, TempDir) {
     let volume = tempfile::tempdir().unwrap();
     let script = format!("{PRELUDE}{state}\n{SCRIPT}");
-    (Command::new("sh").args(["-c", &script, "sh", verb]).current_dir(&volume).output().unwrap(), volume)
+    let name = beside_library(volume.path());
+    (
+        Command::new("sh").args(["-c", &script]).arg(name).arg(verb).current_dir(&volume).output().unwrap(),
+        volume,
+    )
 }
 
 #[test]

@@ -1,0 +1,97 @@
+# shellcheck shell=sh disable=SC2034 # The scripts that read this file use the variables.
+# What the live scripts share: marker files, WAL positions and control data. It needs $PGDATA.
+#
+# A question has three answers: yes, no and unknown. `set -e` does not apply in a condition, and a pipeline hides each failure
+# but the last. So a guard gives each program a command of its own, and calls `unknown` if one fails.
+
+VOLUME=${PGDATA%/*}
+SOCKETS=$VOLUME/pg_sockets
+PORT=5432
+
+# Files of the pooler, and then ours. ../README.md says what each means, and who writes and reads it.
+BACKUP_SETTINGS=$VOLUME/pgbackrest/pgbackrest.conf
+PASSWORDS=$VOLUME/pgbackrest/pgbackrest.pgpass
+PROMISE=$VOLUME/consensus_term.json
+BOOTSTRAPPING=$VOLUME/.multigres-bootstrap-in-progress
+INITIALIZED=$PGDATA/multigres/MULTIGRES_INITIALIZED
+
+PARTLY_REWOUND=$PGDATA.rewind
+DISCARDED_WAL=$VOLUME/rewound
+SYNCHRONOUS=$VOLUME/synchronous.conf
+COPYING=$VOLUME/copy-data
+COPIED=$VOLUME/copied
+OF_NEW_SHARD=$VOLUME/of-a-new-shard
+AWAITED_BACKUP=$VOLUME/awaited-a-backup
+ARCHIVE_PATIENCE=$VOLUME/archive-patience
+ARCHIVE_TIMEOUT=$VOLUME/archive-timeout
+HAS_POOLER_ROLE=$PGDATA/has_pooler_role
+SINGLE=$PGDATA/multigres/single
+
+# Bytes of a segment.
+SEGMENT=16777216
+NEWLINE='
+'
+
+# Ends the script, because $1 is not known. Within `$(…)`, the caller must pass the failure on.
+unknown() {
+    echo "${0##*/} stops, because it cannot read $1" >&2
+    exit "${CODE_OF_UNKNOWN:-1}"
+}
+
+# True if the file $1 exists, and has a line that grep finds with the further arguments.
+has_line() {
+    searched=$1
+    shift
+    [ -e "$searched" ] || return 1
+    grep -q "$@" "$searched" && return
+    [ $? = 1 ] || unknown "$searched"
+    return 1
+}
+
+# Prints the values of the lines of `pg_controldata` with these names.
+control() (
+    lines=$NEWLINE$(LC_ALL=C pg_controldata "$PGDATA") || unknown 'the control file'
+    for name; do
+        value=${lines#*"$NEWLINE$name:"}
+        [ "$value" != "$lines" ] || unknown "\"$name\" in the control file"
+        value=${value%%"$NEWLINE"*}
+        echo "${value#"${value%%[! ]*}"}"
+    done
+)
+
+# Converts a WAL position such as 1/30000A0 to bytes.
+bytes_of() {
+    echo $((0x${1%/*} << 32 | 0x${1#*/}))
+}
+
+# Converts bytes to a WAL position.
+position_of() {
+    printf '%X/%X\n' $(($1 >> 32)) $(($1 & 0xFFFFFFFF))
+}
+
+# Prints the timeline of a segment or a history file, from its name.
+timeline_of() {
+    echo $((0x${1%"${1#????????}"}))
+}
+
+# Prints the byte at which a segment begins, from its name.
+start_of() {
+    set -- "${1#????????}"
+    bytes_of "${1%????????}/${1#????????}000000"
+}
+
+# Prints the byte at which the history $2 leaves timeline $1, if it does.
+left_at() {
+    while read -r timeline at _; do
+        [ "$timeline" != "$1" ] || bytes_of "$at"
+    done <<END
+$2
+END
+}
+
+# True if `pg_wal` has a segment with this name. A file that waits to be used again has another position in its header.
+has_segment() {
+    [ -s "$PGDATA/pg_wal/$1" ] || return 1
+    address=$(od -An -tu8 -j8 -N8 "$PGDATA/pg_wal/$1") || unknown "segment $1"
+    [ "${address##* }" = "$(start_of "$1")" ]
+}

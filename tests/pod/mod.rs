@@ -1,0 +1,28 @@
+//! Runs the live scripts of `src/pod/` with stubs in place of PostgreSQL and pgBackRest.
+
+mod guards;
+
+use std::fs;
+use std::process::Command;
+
+use serde::de::DeserializeOwned;
+
+const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/pod");
+
+/// Output and errors of a script that runs after `prelude.sh`. All its processes end with it, as in a container.
+fn run(script: &str, variables: &[(&str, &str)]) -> (String, String) {
+    let directory = tempfile::tempdir().unwrap();
+    let output = Command::new("timeout")
+        .args(["--signal=KILL", "60", "sh", "-c"])
+        .arg(format!("trap 'kill -KILL 0' EXIT; . \"$HERE/prelude.sh\"\n{script}"))
+        .envs([("HERE", HERE), ("LIVE", concat!(env!("CARGO_MANIFEST_DIR"), "/src/pod/live"))])
+        .envs(variables.iter().copied())
+        .current_dir(&directory)
+        .output()
+        .unwrap();
+    [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).into()
+}
+
+fn table<T: DeserializeOwned>(file: &str) -> Vec<T> {
+    serde_saphyr::from_str(&fs::read_to_string(format!("{HERE}/{file}")).unwrap()).unwrap()
+}
