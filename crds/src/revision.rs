@@ -3,7 +3,7 @@
 /// Revision of clusters that do not set one.
 pub const FIRST: i32 = 1;
 /// Newest revision, which new clusters get.
-pub const NEWEST: i32 = REVISION_7;
+pub const NEWEST: i32 = REVISION_8;
 
 /// The revisions after the first. [`Feature::since`] says what each adds.
 pub const REVISION_2: i32 = 2;
@@ -17,6 +17,8 @@ pub const REVISION_5: i32 = 5;
 pub const REVISION_6: i32 = 6;
 /// See [`REVISION_2`].
 pub const REVISION_7: i32 = 7;
+/// See [`REVISION_2`].
+pub const REVISION_8: i32 = 8;
 
 /// A property of the pod templates that older revisions lack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -106,6 +108,8 @@ pub enum Feature {
     AnyUser,
     /// The checks of an idle PostgreSQL start fewer and smaller programs.
     CheapChecks,
+    /// One script of the ConfigMap starts pgctld and watches PostgreSQL.
+    EntryScript,
 }
 
 impl Feature {
@@ -148,6 +152,7 @@ impl Feature {
             | Self::QuickKeepalives
             | Self::AnyUser
             | Self::CheapChecks => REVISION_7,
+            Self::EntryScript => REVISION_8,
         }
     }
 

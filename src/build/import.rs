@@ -11,9 +11,10 @@ use multigres_planner::logins::{ACCESS, settings_of_superuser};
 
 use super::container::{env, literal};
 use super::instance::direct;
-use super::instance::pooler::{PASSWORD, PASSWORD_FILE, PASSWORD_PATH, digest};
+use super::instance::pooler::{PASSWORD, PASSWORD_PATH, digest};
 use super::job::{REQUEST, RETRIES, Work};
 use super::volume::DATA;
+use super::volume::PASSWORD_FILE;
 use super::{Environment, Manifest, Ownership, network_policy, volume};
 
 const SCRIPT: &str = concat!(

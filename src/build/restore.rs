@@ -14,11 +14,11 @@ use multigres_planner::logins::settings_of_superuser;
 
 use super::container::{env, literal};
 use super::instance::parameters::CONFIGURATION_PATH;
-use super::instance::pooler::{PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PG_HBA_FILE, digest};
+use super::instance::pooler::{PASSWORD, PASSWORD_PATH, PG_HBA_FILE, digest};
 use super::instance::{pgbackrest, pooler_role, recovery};
 use super::job::{REQUEST, RETRIES, Work};
 use super::repository::{Repository, SOURCE};
-use super::volume::{CONFIGURATION, DATA};
+use super::volume::{CONFIGURATION, DATA, PASSWORD_FILE};
 use super::{Manifest, volume};
 
 /// The script with all parts of a restore and of a drill.

@@ -19,6 +19,12 @@ pub const DATA: &str = "data";
 pub const POOLER_DIR: &str = "/data";
 /// A subdirectory of the volume, because a restore deletes it while the other files of the pooler must be kept.
 pub const PGDATA: &str = "/data/pg_data";
+/// Directory of the socket through which the containers of a pod reach PostgreSQL.
+pub const SOCKET_DIR: &str = "/data/pg_sockets";
+/// The socket of pgctld.
+pub const PGCTLD_SOCKET: &str = "/data/pgctld.sock";
+/// The file with the mounted password.
+pub const PASSWORD_FILE: &str = "/var/run/secrets/multigres/password";
 /// Name of the backup volume.
 pub const BACKUPS: &str = "backups";
 /// Name of the volume with the shard's ConfigMap, for pgctld and PostgreSQL.

@@ -5,6 +5,7 @@ mod guards;
 use std::fs;
 use std::process::Command;
 
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/pod");
@@ -25,4 +26,26 @@ fn run(script: &str, variables: &[(&str, &str)]) -> (String, String) {
 
 fn table<T: DeserializeOwned>(file: &str) -> Vec<T> {
     serde_saphyr::from_str(&fs::read_to_string(format!("{HERE}/{file}")).unwrap()).unwrap()
+}
+
+/// A script, and what it prints.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Case {
+    name: String,
+    setup: String,
+    script: String,
+    prints: String,
+}
+
+fn check(file: &str) {
+    for Case { name, setup, script, prints } in table(file) {
+        let (output, errors) = run(&format!("{setup}\n{script}"), &[]);
+        assert_eq!(output.split_whitespace().collect::<Vec<_>>().join(" "), prints, "{name}: {errors}");
+    }
+}
+
+#[test]
+fn the_entry_script_watches_postgresql_and_passes_on_changed_secrets() {
+    check("instance.yaml");
 }

@@ -22,11 +22,16 @@ pub fn with_watchdog(
     sockets: &str,
     port: &str,
 ) -> Container {
-    let check = container.liveness_probe.and_then(|probe| probe.exec?.command).unwrap_or_default();
+    let check = container.liveness_probe.clone().and_then(|probe| probe.exec?.command).unwrap_or_default();
     let script = [prelude, WATCHDOG].concat();
     let watchdog =
         ["sh", "-c", &script, "watchdog", socket, sockets, port, &check.len().to_string()].map(str::to_owned);
-    let command = watchdog.into_iter().chain(check).chain(container.command.into_iter().flatten());
+    watched_by(watchdog.into_iter().chain(check), container)
+}
+
+/// Lets a script that watches PostgreSQL run the command of pgctld's container. The probes then only ask pgctld.
+pub fn watched_by(script: impl IntoIterator<Item = String>, container: Container) -> Container {
+    let command = script.into_iter().chain(container.command.into_iter().flatten());
     // The loop notices a change after up to two seconds, so one failure less finds it as early as an exec probe.
     let ready =
         Probe { failure_threshold: Some(2), ..with_readiness_interval(http_get("/ready", PGCTLD_HTTP)) };

@@ -9,7 +9,8 @@ use crate::build::container::with_script_before;
 use crate::build::volume;
 
 const KEYS: &str = "bucket-keys";
-const KEYS_PATH: &str = "/var/run/secrets/bucket";
+/// Directory of the keys.
+pub const KEYS_PATH: &str = "/var/run/secrets/bucket";
 const FILES: [&str; 3] = CredentialsKeys::DEFAULTS;
 const SCRIPT: &str = include_str!("../../pod/frozen/key_reload.sh");
 

@@ -16,7 +16,8 @@ pub const SETTINGS: &str = "/data/pgbackrest/pgbackrest.conf";
 /// Common name of the certificate. Multigres v0.1.0 accepts no other, and expects it in the names of the files.
 const NAME: &str = "pgbackrest";
 const CERTIFICATE: &str = "pgbackrest-tls";
-const CERTIFICATE_PATH: &str = "/var/run/secrets/pgbackrest";
+/// Directory of the certificate.
+pub const CERTIFICATE_PATH: &str = "/var/run/secrets/pgbackrest";
 /// File with the version of the certificate that was loaded last. It is on the data volume, because it must survive
 /// the container.
 const SEEN: &str = "/data/pgbackrest/certificate-version";

@@ -1,6 +1,6 @@
 //! The pod of a pool: PostgreSQL, managed by pgctld, and multipooler.
 
-use k8s_openapi::api::core::v1::{Container, EnvVar, PodTemplateSpec, Probe, Volume, VolumeMount};
+use k8s_openapi::api::core::v1::{Container, EnvVar, PodTemplateSpec, Volume, VolumeMount};
 use multigres_crds::labels::Labels;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{MAX_CONNECTIONS, pooled_connections};
@@ -12,18 +12,18 @@ use sha2::{Digest, Sha256};
 
 use super::parameters::{self, CONFIGURATION_PATH};
 use super::{
-    bucket_check, checks, direct, first_backup, first_copy, hang, initdb, key_reload, own_image, pg_hba,
-    pgbackrest, pgpass, pooler_role, recovery, server_log, user_name,
+    bucket_check, direct, entry, first_backup, first_copy, hang, initdb, key_reload, own_image, pg_hba,
+    pgbackrest, pooler_role, recovery, user_name, wrapped,
 };
-use crate::build::container::{
-    ComponentContainer, container, env, exec, http_get, port, with_liveness_interval, with_readiness_interval,
-};
+use crate::build::container::{ComponentContainer, container, env, http_get, port};
 use crate::build::observability::{with_metrics, with_pgctld_metrics};
 use crate::build::pod::Pod;
 use crate::build::ports::{
     EXPORTER_METRICS, PGBACKREST, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP, POSTGRES,
 };
-use crate::build::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PGDATA, POOLER_DIR};
+use crate::build::volume::{
+    BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PASSWORD_FILE, PGCTLD_SOCKET, PGDATA, POOLER_DIR, SOCKET_DIR,
+};
 use crate::build::{Environment, internal_tls, pre_stop, repository, topology, volume};
 
 /// Key of the `pg_hba.conf` template in its ConfigMap.
@@ -43,14 +43,10 @@ host    all             all             ::0/0           scram-sha-256
 /// Annotation with a digest of the configuration that PostgreSQL reads at startup.
 const CONFIGURATION_DIGEST: &str = "multigres.com/configuration";
 
-/// Directory of the socket through which the containers of a pod reach PostgreSQL.
-pub const SOCKET_DIR: &str = "/data/pg_sockets";
 /// Path of pgctld in an image that has it.
 const PGCTLD: &str = "/usr/local/bin/pgctld";
-const PGCTLD_SOCKET: &str = "/data/pgctld.sock";
 pub const PASSWORD: &str = "password";
 pub const PASSWORD_PATH: &str = "/var/run/secrets/multigres";
-pub const PASSWORD_FILE: &str = "/var/run/secrets/multigres/password";
 /// Name of the volume with the password of the exporter.
 const MONITOR_PASSWORD: &str = "monitor-password";
 const SHARED_MEMORY: &str = "shared-memory";
@@ -127,8 +123,6 @@ impl<'a> Pooler<'a> {
         let mut startup = http_get("/live", PGCTLD_HTTP);
         startup.period_seconds = Some(1);
         startup.failure_threshold = Some(60);
-        let port_text = POSTGRES.to_string();
-        let accepts_connections = exec(&["pg_isready", "-h", SOCKET_DIR, "-p", &port_text, "-q"]);
         let mut args = vec![
             "server".to_owned(),
             format!("--pooler-dir={POOLER_DIR}"),
@@ -168,53 +162,18 @@ impl<'a> Pooler<'a> {
             env: Some(self.shared_env()),
             ports: Some(ports),
             startup_probe: Some(startup),
-            liveness_probe: Some(self.pgctld_liveness()),
-            readiness_probe: Some(with_readiness_interval(accepts_connections)),
             volume_mounts: Some(mounts),
             ..container("pgctld", &self.pool.postgres.image, &self.pool.postgres.resources)
         };
         if self.shard.pods.has(Feature::PoolerRole) {
             container = pooler_role::in_pgctld(container, CONFIGURATION_PATH);
         }
-        if self.shard.pods.has(Feature::Watchdog) {
-            let cheap = if self.shard.pods.has(Feature::CheapChecks) { checks::PRELUDE } else { "" };
-            let prelude = [initdb::default_locale(&self.shard.pods), cheap].concat();
-            container = hang::with_watchdog(container, &prelude, PGCTLD_SOCKET, SOCKET_DIR, &port_text);
-        }
-        if self.shard.pods.has(Feature::ContainerLog) {
-            container = server_log::with_copy(container);
-        }
-        own_image::with_programs(self.pool, parameters::with_script(self.shard, container))
-    }
-
-    /// The liveness probe of pgctld. It also updates the password file and the keys of the bucket, and reloads
-    /// certificates.
-    fn pgctld_liveness(&self) -> Probe {
-        let port = POSTGRES.to_string();
-        let certificate = direct::certificate_path(self.shard);
-        let mut probe = if self.shard.pods.has(Feature::HangProbes) || certificate.is_some() {
-            hang::postgresql(SOCKET_DIR, &port, PGDATA)
+        let container = if self.shard.pods.has(Feature::EntryScript) {
+            entry::start(container, self.shard)
         } else {
-            with_liveness_interval(http_get("/live", PGCTLD_HTTP))
+            wrapped::start(container, self.shard, self.pool)
         };
-        if self.shard.pods.has(Feature::PoolerRole) {
-            probe = pooler_role::updating(probe, PASSWORD_FILE, &port);
-        } else if self.shard.pods.has(Feature::PasswordReload) {
-            probe = pgpass::updating(probe, PASSWORD_FILE, SOCKET_DIR, &port);
-        }
-        if self.shard.is_backed_up_by_standbys() {
-            probe = pgbackrest::reloading(probe, own_image::pgbackrest_server(self.pool));
-        }
-        if let Some(path) = certificate {
-            probe = direct::reloading(probe, path);
-        }
-        if key_reload::volume(self.shard).is_some() {
-            probe = key_reload::updating(probe);
-        }
-        if self.shard.pods.has(Feature::CheapChecks) {
-            probe = checks::resting(probe);
-        }
-        probe
+        own_image::with_programs(self.pool, container)
     }
 
     fn multipooler(&self) -> Container {

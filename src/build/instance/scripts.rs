@@ -1,10 +1,16 @@
-//! The live scripts that the ConfigMap of every shard has.
+//! The live scripts that the ConfigMap of every shard has. A pod still needs them after a return to an older revision.
 
 use super::recovery::{RESTORE_WAL, RESTORE_WAL_FILE};
 
-/// Their keys and texts.
-pub const FILES: &[(&str, &str)] =
-    &[("lib.sh", include_str!("../../pod/live/lib.sh")), (RESTORE_WAL_FILE, RESTORE_WAL)];
+/// Key of the script that starts pgctld.
+pub const ENTRY: &str = "instance";
+/// The keys and texts of all.
+pub const FILES: &[(&str, &str)] = &[
+    ("lib.sh", include_str!("../../pod/live/lib.sh")),
+    (RESTORE_WAL_FILE, RESTORE_WAL),
+    (ENTRY, include_str!("../../pod/live/instance.sh")),
+    ("refresh.sh", include_str!("../../pod/live/refresh.sh")),
+];
 
 /// A `$0` with which a script finds the library, and no `single.sh`.
 #[cfg(test)]

@@ -6,7 +6,8 @@ use crate::build::container::env;
 
 /// Variable with the path of PostgreSQL's log, in containers that copy it to their output.
 pub const LOG_VARIABLE: &str = "POSTGRESQL_LOG";
-const FILE: &str = "/data/postgresql.log";
+/// Its value.
+pub const FILE: &str = "/data/postgresql.log";
 const SCRIPT: &str = include_str!("../../pod/frozen/server_log.sh");
 
 /// Extends the container of pgctld. The script that runs in place of `pg_ctl` reads the variable.

@@ -104,9 +104,8 @@ fn probes_do_not_run_pgctld() {
         let pgctld = container(&pod, "pgctld");
         let probes = [&pgctld.startup_probe, &pgctld.liveness_probe, &pgctld.readiness_probe];
         let commands = probes.into_iter().flatten().filter_map(|probe| probe.exec.as_ref()?.command.as_ref());
-        // The watchdog's check follows its own arguments, and the last word starts pgctld.
-        let start = pgctld.command.as_deref().unwrap();
-        let check = start[..start.len() - 1].iter().skip_while(|word| *word != "watchdog").skip(2);
+        // The last word starts pgctld.
+        let (_, check) = pgctld.command.as_deref().unwrap().split_last().unwrap();
         let without_paths = |word: &String| word.replace("/etc/pgctld/", "");
         let words: Vec<String> = commands.flatten().chain(check).map(without_paths).collect();
         assert!(!words.is_empty() && !words.iter().any(|word| word.contains("pgctld")), "{words:#?}");

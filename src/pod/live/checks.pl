@@ -28,6 +28,16 @@ sub watch {
     return $code;
 }
 
+# Like that, but only a number of times.
+sub repeat {
+    my ($times, $code) = (shift, 0);
+    while (!$code && $times--) {
+        sleep 2;
+        $code = ask(@_);
+    }
+    return $code;
+}
+
 # Waits for a reason to run the watchdog's command, for at most a minute: the file of `watch` is gone, or a path among the
 # words of the command has changed lately. A file counts with its directory, where a pending change leaves its attempts.
 sub rest {
@@ -40,6 +50,6 @@ sub rest {
     return 0;
 }
 
-my %tasks = (ask => \&ask, watch => \&watch, rest => \&rest);
+my %tasks = (ask => \&ask, watch => \&watch, repeat => \&repeat, rest => \&rest);
 my $task = shift;
 exit $tasks{$task}->(@ARGV);

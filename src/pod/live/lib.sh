@@ -95,3 +95,9 @@ has_segment() {
     address=$(od -An -tu8 -j8 -N8 "$PGDATA/pg_wal/$1") || unknown "segment $1"
     [ "${address##* }" = "$(start_of "$1")" ]
 }
+
+# True if the process in `postmaster.pid` is a living server. That of a single-user mode has a negative number.
+has_postmaster() {
+    read -r postmaster <"$PGDATA/postmaster.pid" && read -r _ program state _ <"/proc/$postmaster/stat" &&
+        [ "$program" = '(postgres)' ] && [ "$state" != Z ]
+} 2>/dev/null

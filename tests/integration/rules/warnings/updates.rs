@@ -57,7 +57,7 @@ pub const CHANGED: &[Warned] = &[
     (
         "W18",
         |c| c["spec"]["workloadRevision"] = json!(1),
-        "workloadRevision 7 → 1 reverts the fixes of later revisions: see docs/revisions.md",
+        "workloadRevision 8 → 1 reverts the fixes of later revisions: see docs/revisions.md",
         nothing,
     ),
 ];

@@ -1,0 +1,89 @@
+# shellcheck shell=sh
+# The first process of PostgreSQL's container: runs its arguments, the command of pgctld, and watches PostgreSQL. An exec probe
+# would cost the node far more than its command.
+#
+# $READINESS_SOCKET is the socket of pgctld, and $POSTGRESQL_LOG the log of PostgreSQL. `refresh.sh` has further settings.
+. "${0%/*}/lib.sh"
+SCRIPTS=${0%/*}
+# Seconds without an answer after which the container ends.
+HANG=20
+LOG_BYTES=16777216
+
+# Without a locale, initdb would choose SQL_ASCII.
+export LANG="${LANG:-en_US.UTF-8}"
+# pgctld only waits for programs. Further threads would spin each time it wakes.
+export GOMAXPROCS=1
+# pgctld lets pgBackRest's server listen only on IPv4. `::` serves both families. Link-local and loopback addresses do not count.
+if grep -qsv '^fe[89ab]\|^0\{31\}1' /proc/net/if_inet6; then
+    export PGBACKREST_TLS_SERVER_ADDRESS=::
+fi
+
+copy_log() (
+    umask 077
+    touch "$POSTGRESQL_LOG"
+    size=$(wc -c <"$POSTGRESQL_LOG")
+    # grep writes whole lines, so that they do not mix with those of pgctld.
+    tail -c "+$((size + 1))" -F "$POSTGRESQL_LOG" 2>/dev/null | LC_ALL=C grep -aH --label=postgresql --line-buffered '' &
+)
+
+limit_log() {
+    [ "$(wc -c <"$POSTGRESQL_LOG")" -ge "$LOG_BYTES" ] || return 0
+    # PostgreSQL keeps the file open. It is emptied even if the volume has no room for the copy.
+    cp "$POSTGRESQL_LOG" "$POSTGRESQL_LOG.1"
+    true >"$POSTGRESQL_LOG"
+}
+
+# Takes a second or more, and returns the exit code of pg_isready. While the instance is ready, one process asks several times.
+ask() {
+    if [ -e "$READINESS_SOCKET" ] && [ -e "$SCRIPTS/checks.pl" ] && [ -x /usr/bin/perl ] && [ "$answer" = 0 ]; then
+        LC_ALL=C /usr/bin/perl "$SCRIPTS/checks.pl" repeat 3 "$SOCKETS" "$PORT" 2
+    else
+        sleep $((answer == 0 ? 2 : 1))
+        pg_isready -h "$SOCKETS" -p "$PORT" -t 3 -q
+    fi
+}
+
+# `/ready` only asks if both sockets are open, which they also are while PostgreSQL recovers or hangs.
+show_readiness() {
+    if [ "$answer" = 0 ]; then
+        [ -e "$READINESS_SOCKET" ] || mv "$READINESS_SOCKET.hidden" "$READINESS_SOCKET"
+    else
+        [ ! -e "$READINESS_SOCKET" ] || mv "$READINESS_SOCKET" "$READINESS_SOCKET.hidden"
+    fi
+}
+
+# A server that refuses connections because it starts, recovers or shuts down has answered.
+hangs() {
+    if [ "$answer" != 2 ] || ! has_postmaster; then
+        silent_since=
+        return 1
+    fi
+    IFS=. read -r now _ </proc/uptime
+    [ $((now - ${silent_since:=$now})) -ge "$HANG" ]
+}
+
+watch() {
+    # Debian's programs on the path are Perl scripts.
+    server=$(command -v postgres) && PATH=${server%/*}:$PATH
+    answer=1
+    until hangs; do
+        ask
+        answer=$?
+        show_readiness
+        (. "${0%/*}/refresh.sh")
+        limit_log
+    done 2>/dev/null
+    echo "PostgreSQL has not answered for $HANG s, so its container ends." >&2
+    kill -TERM "$pgctld"
+    sleep 5
+    kill -KILL "$pgctld"
+}
+
+copy_log
+# As a container's first process, pgctld would reap its own children too early, and take a good `pg_rewind` or `pg_ctl` for a
+# failed one. So this shell stays, and reaps orphans while it waits.
+PATH=$SCRIPTS:$PATH "$@" &
+pgctld=$!
+trap 'kill -TERM "$pgctld"; wait "$pgctld"; exit $?' TERM INT
+watch &
+wait "$pgctld"
