@@ -2,12 +2,35 @@
 //!
 //! `releases/` has one record for each release, with the lines that no other record has. `exceptions.txt` lists what
 //! cannot be restored. The same code reads the files of a release and those of the working tree, and builds neither.
+//!
+//! `callers/released.rs` uses the public items of the released crates. It is compiled with these tests, and never runs.
 
+mod callers;
 mod files;
+mod names;
 mod offer;
 mod paths;
 mod program;
 mod source;
+
+/// An error in here means that a change breaks code that was written for a release. See the rules in CONTRIBUTING.md.
+#[allow(
+    warnings,
+    unused,
+    deprecated,
+    clippy::all,
+    clippy::pedantic,
+    reason = "generated code that only has to compile"
+)]
+mod released {
+    use rustls::pki_types as rustls_pki_types;
+    use {
+        multigres_certs as certs, multigres_crds as crds, multigres_planner as planner,
+        multigres_webhooks as webhooks,
+    };
+
+    include!("callers/released.rs");
+}
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -23,14 +46,15 @@ use offer::Offer;
 const REPOSITORY: &str = env!("CARGO_MANIFEST_DIR");
 const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/releases");
 
-static CURRENT: LazyLock<Offer> = LazyLock::new(|| offer_of(Path::new(REPOSITORY)));
+static CURRENT: LazyLock<Offer> = LazyLock::new(|| offer_of(Path::new(REPOSITORY)).0);
 
-fn offer_of(tree: &Path) -> Offer {
+/// What a tree offers, and the source of its libraries.
+fn offer_of(tree: &Path) -> (Offer, source::Source) {
     let mut offer = Offer::default();
     files::add(tree, &mut offer);
     program::add(tree, &mut offer);
-    paths::add(tree, &mut offer);
-    offer
+    let source = paths::add(tree, &mut offer);
+    (offer, source)
 }
 
 fn records() -> Vec<Offer> {
@@ -62,6 +86,14 @@ fn everything_that_a_release_offered_still_exists() {
          tests/compatibility/exceptions.txt. Remove stale exceptions from that file.",
         problems.join("\n")
     );
+}
+
+#[test]
+fn new_public_types_can_grow() {
+    let mut offer = Offer::default();
+    let source = paths::add(Path::new(REPOSITORY), &mut offer);
+    let closed = callers::new_closed_types(&source, &offer, &records());
+    assert!(closed.is_empty(), "make these types private or #[non_exhaustive]: {closed:#?}");
 }
 
 #[test]
@@ -104,7 +136,7 @@ fn the_flags_in_the_source_are_those_of_the_program() {
     );
 }
 
-/// Adds to the record of a commit what no record has yet.
+/// Adds to the record of a commit what no record has yet, and adds the callers of its crates.
 #[test]
 #[ignore = "writes a record: make record-release COMMIT=…"]
 fn record_a_release() {
@@ -116,8 +148,12 @@ fn record_a_release() {
     succeeds(Command::new("tar").arg("-xf").arg(&archive).current_dir(&directory));
 
     let known: BTreeSet<String> = records().iter().flat_map(Offer::lines).collect();
-    let mut lines: BTreeSet<String> =
-        offer_of(directory.path()).lines().filter(|line| !known.contains(line)).collect();
-    lines.extend(fs::read_to_string(&file).unwrap_or_default().lines().map(str::to_owned));
+    let (offer, source) = offer_of(directory.path());
+    add_lines(&file, offer.lines().filter(|line| !known.contains(line)).collect());
+    add_lines(&Path::new(RELEASES).with_file_name("callers/released.rs"), callers::lines(&source, &offer));
+}
+
+fn add_lines(file: &Path, mut lines: BTreeSet<String>) {
+    lines.extend(fs::read_to_string(file).unwrap_or_default().lines().map(str::to_owned));
     fs::write(file, lines.into_iter().map(|line| line + "\n").collect::<String>()).unwrap();
 }

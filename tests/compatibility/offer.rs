@@ -30,6 +30,11 @@ impl Offer {
         Self(text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(thing).collect())
     }
 
+    /// The names with a prefix, without it.
+    pub fn names(&self, prefix: &str) -> impl Iterator<Item = &str> {
+        self.0.keys().filter_map(move |name| name.strip_prefix(prefix))
+    }
+
     /// The lines that [`Self::parse`] reads.
     pub fn lines(&self) -> impl Iterator<Item = String> {
         let line = |(name, bounds): (&String, &Bounds)| {

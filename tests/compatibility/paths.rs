@@ -1,6 +1,6 @@
 //! The public paths of the library crates: modules, items, re-exports, methods, fields, variants and macros.
 //!
-//! A signature is reduced to the number of its parameters.
+//! A signature is reduced to the number of its parameters. `callers` checks the types.
 
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
@@ -16,10 +16,10 @@ pub fn libraries(tree: &Path) -> impl Iterator<Item = &'static str> {
     ["crds", "webhooks", "certs", "planner"].into_iter().filter(|name| tree.join(name).exists())
 }
 
-pub fn add(tree: &Path, offer: &mut Offer) {
-    let mut macros = String::new();
+/// Returns the source of the libraries, with the items that macros declare.
+pub fn add(tree: &Path, offer: &mut Offer) -> Source {
+    let (mut source, mut macros) = (Source::default(), String::new());
     for name in libraries(tree) {
-        let mut source = Source::default();
         source.expand(name, &tree.join(name).join("src/lib.rs"), &macros);
         let library = Library { source: &source, name, methods: BTreeMap::new() }.with_methods();
         library.add_module(name, name, offer);
@@ -34,6 +34,7 @@ pub fn add(tree: &Path, offer: &mut Offer) {
             }
         }
     }
+    source
 }
 
 /// The name of a method, a field or a variant, with its bounds.
@@ -185,7 +186,7 @@ fn path_of((module, item): Located<'_>) -> String {
     format!("{module}::{}", declared(item).unwrap().0)
 }
 
-fn is_public(visibility: &Visibility) -> bool {
+pub fn is_public(visibility: &Visibility) -> bool {
     matches!(visibility, Visibility::Public(_))
 }
 

@@ -57,6 +57,10 @@ impl Source {
         self.0.insert(module.to_owned(), items);
     }
 
+    pub fn items(&self) -> impl Iterator<Item = Located<'_>> {
+        self.0.iter().flat_map(|(module, items)| items.iter().map(move |item| (module.as_str(), item)))
+    }
+
     /// The items of a module and of the modules in it.
     pub fn within<'s>(&'s self, outer: &str) -> impl Iterator<Item = Located<'s>> {
         let modules =
@@ -68,9 +72,7 @@ impl Source {
     pub fn find(&self, from: &str, path: &syn::Path) -> Option<Located<'_>> {
         let mut segments = path.segments.iter().rev().map(|segment| &segment.ident);
         let (name, parent) = (segments.next()?, segments.next());
-        let all =
-            self.0.iter().flat_map(|(module, items)| items.iter().map(move |item| (module.as_str(), item)));
-        all.filter(|(_, item)| declared(item).is_some_and(|(ident, _)| ident == name)).max_by_key(
+        self.items().filter(|(_, item)| declared(item).is_some_and(|(ident, _)| ident == name)).max_by_key(
             |(module, _)| {
                 let shared = module.split("::").zip(from.split("::")).take_while(|(a, b)| a == b).count();
                 let is_named = parent.is_some_and(|parent| module.ends_with(&format!("::{parent}")));
@@ -105,7 +107,7 @@ impl Source {
     }
 }
 
-fn rustc() -> Command {
+pub fn rustc() -> Command {
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition=2024", "--crate-type=lib", "--error-format=short"]);
     rustc
