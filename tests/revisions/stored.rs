@@ -3,14 +3,17 @@
 //! `stored-N.jsonl` has the samples and the entries of `variants.yaml` that are admitted with revision N.
 
 use std::fs;
+use std::path::Path;
 
 use multigres_crds::revision::{FIRST, NEWEST};
+use multigres_operator::build::{Environment, Manifest, render};
 use multigres_webhooks::document::schema::Strictness;
 use multigres_webhooks::fast::json;
 use multigres_webhooks::judge::{self, Context};
 use multigres_webhooks::knowledge::lookup::Offline;
 use multigres_webhooks::{defaulting, document};
 use serde_json::{Value, from_value, json};
+use walkdir::WalkDir;
 
 use super::{Recorded, digests, file, lines};
 
@@ -62,6 +65,22 @@ fn released() -> impl Iterator<Item = Recorded> {
 fn the_pod_templates_of_stored_clusters_never_change() {
     for Recorded { cluster, digests: expected } in released() {
         assert_eq!(digests(&cluster, cluster.spec.workload_revision), expected, "{}", json!(cluster.spec));
+    }
+}
+
+/// So an edit of any of them fails the test above, and no edit of another script restarts a pod.
+#[test]
+fn exactly_the_frozen_scripts_are_in_recorded_templates() {
+    let manifests: Vec<_> =
+        released().flat_map(|recorded| render(&recorded.cluster, &Environment::default())).collect();
+    let templates: String =
+        manifests.iter().filter_map(Manifest::pod_template).map(Value::to_string).collect();
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/pod");
+    let files = WalkDir::new(&folder).into_iter().map(|entry| entry.unwrap().into_path());
+    for script in files.filter(|file| file.extension().is_some_and(|kind| kind == "sh")) {
+        let text = json!(fs::read_to_string(&script).unwrap()).to_string();
+        let is_frozen = script.starts_with(folder.join("frozen"));
+        assert_eq!(templates.contains(text.trim_matches('"')), is_frozen, "{}", script.display());
     }
 }
 
