@@ -150,6 +150,24 @@
   danger: OTHERS_SERVE=
   call: copy_data.sh
   has_acted: *replaced
+- name: unrewindable data stays without the permission of the operator
+  setup: &in-place |
+    install copy_data.sh progress.sh fetch.sh copy_data.sh; export ADVICE=Act REPLACEABLE=pod-1; stub uname 'echo pod-1'
+    echo '"error":false,"info":{"repository":{},"size":8},"label":"A"' >"$ROOT/info"
+    stub pgbackrest 'cat "$ROOT/info"'; touch global/pg_control ../unrewindable
+  danger: REPLACEABLE=
+  call: copy_data.sh
+  has_acted: *replaced
+- name: unrewindable data stays without a backup
+  setup: *in-place
+  danger: rm "$ROOT/info"
+  call: copy_data.sh
+  has_acted: *replaced
+- name: the permission replaces no data that was rewound since
+  setup: *in-place
+  danger: rm ../unrewindable
+  call: copy_data.sh
+  has_acted: *replaced
 
 - name: a repository that was used is not removed
   setup: |

@@ -49,3 +49,8 @@ fn check(file: &str) {
 fn the_entry_script_watches_postgresql_and_passes_on_changed_secrets() {
     check("instance.yaml");
 }
+
+#[test]
+fn long_steps_report_their_progress_and_need_nobody() {
+    check("steps.yaml");
+}

@@ -45,9 +45,8 @@ pub fn files(shard: &MultiShardSpec) -> Vec<(&'static str, String)> {
     }
     let mut files = included(&with_those_of_operator(shard)).to_vec();
     files.push((PG_REWIND.0, PG_REWIND.1.to_owned()));
-    if shard.pods.has(Feature::Watchdog) {
-        files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
-    }
+    files.push(("work.sh", include_str!("../../pod/live/work.sh").to_owned()));
+    files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
     if shard.pods.has(Feature::CheapChecks) {
         files.push((checks::FILE.0, checks::FILE.1.to_owned()));
     }

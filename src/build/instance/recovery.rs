@@ -293,10 +293,11 @@ mod tests {
             (SEGMENT_4, "standby.signal", "ready", "6\n", 1, "6\n12\n"),
             (SEGMENT_4, "standby.signal", "ready", "96\n", 1, "96\n96\n"),
             (HISTORY_3, "standby.signal", "ready", "24\n", 1, "3\n24\n"),
+            (SEGMENT_4, "standby.signal", "starting", "", 1, "3\n6\n"),
             // A promotion removes the signal before its last request.
             (HISTORY_3, "promoted", "ready", "24\n", 1, "3\n24\n"),
             // These have no limit, and must not take a killed command for the end of the archive.
-            (SEGMENT_4, "standby.signal", "starting", "", 137, "0\n"),
+            (SEGMENT_4, "backup_label", "starting", "", 137, "0\n"),
             (SEGMENT_4, "recovery.signal", "ready", "", 137, "0\n"),
         ] {
             let files =

@@ -2,6 +2,7 @@
 # Gives an instance without data the newest backup, and leaves the directory as a pooler of Multigres v0.1.0 would.
 # $ADVICE says what to do without a backup. It is empty for a new shard, whose poolers then create the first one.
 # $RETAINED lists the pods of a new shard whose volumes are older than the shard. $HAD_BACKUP is set after its first backup.
+# $REPLACEABLE is the pod whose data the shard can do without.
 set -eu
 export PGDATA=/data/pg_data
 . "${0%/*}/lib.sh"
@@ -73,6 +74,12 @@ check_policy() {
     fi
 }
 
+# Makes the data an unfinished copy, of which pgBackRest replaces the files that differ.
+discard() {
+    mkdir -p "$COPYING"
+    rm -f "$PGDATA/global/pg_control" "$PARTLY_REWOUND" "$UNREWINDABLE"
+}
+
 finish() {
     mkdir -p "$COPYING" "$PGDATA/multigres"
     heading='# Archive mode for pgbackrest backups'
@@ -87,13 +94,16 @@ finish() {
 }
 
 [ ! -e "$BOOTSTRAPPING" ] || exit 0
+if [ -e "$UNREWINDABLE" ] && [ "${REPLACEABLE:-?}" = "$(uname -n)" ] && [ -n "$(newest_backup)" ]; then
+    echo 'No rewind has worked, so a backup replaces the data.'
+    discard
+fi
 # The data of an aborted rewind counts as an unfinished copy.
 if [ -e "$PARTLY_REWOUND" ]; then
     # Without its newest commits, the instance could help to elect a primary that lacks them too.
     [ -n "${OTHERS_SERVE:-}" ] ||
         fail "its rewind was aborted, and its data is replaced only while the other instances serve writes. Bring them back"
-    mkdir -p "$COPYING"
-    rm -f "$PGDATA/global/pg_control" "$PARTLY_REWOUND"
+    discard
 fi
 if [ -e "$PGDATA" ] && ! is_unfinished; then
     files=$(ls -A "$PGDATA")

@@ -79,11 +79,22 @@ watch() {
     kill -KILL "$pgctld"
 }
 
+# The pooler has waited only 15 s for PostgreSQL. A shutdown or rewind goes on for as long as it advances.
+stop() {
+    ! has_process pg_rewind || outlast rewind 10
+    if has_postmaster; then
+        server_is stopping || { kill -INT "$postmaster" && report shutdown; }
+        outlast shutdown 10
+    fi
+    kill -TERM "$pgctld"
+    wait "$pgctld"
+}
+
 copy_log
 # As a container's first process, pgctld would reap its own children too early, and take a good `pg_rewind` or `pg_ctl` for a
 # failed one. So this shell stays, and reaps orphans while it waits.
 PATH=$SCRIPTS:$PATH "$@" &
 pgctld=$!
-trap 'kill -TERM "$pgctld"; wait "$pgctld"; exit $?' TERM INT
+trap 'stop; exit $?' TERM INT
 watch &
 wait "$pgctld"

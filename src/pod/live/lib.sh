@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2034 # The scripts that read this file use the variables.
-# What the live scripts share: marker files, WAL positions and control data. It needs $PGDATA.
+# What the live scripts share: marker files, WAL positions, control data and processes. It needs $PGDATA.
 #
 # A question has three answers: yes, no and unknown. `set -e` does not apply in a condition, and a pipeline hides each failure
 # but the last. So a guard gives each program a command of its own, and calls `unknown` if one fails.
@@ -16,6 +16,9 @@ BOOTSTRAPPING=$VOLUME/.multigres-bootstrap-in-progress
 INITIALIZED=$PGDATA/multigres/MULTIGRES_INITIALIZED
 
 PARTLY_REWOUND=$PGDATA.rewind
+UNREWINDABLE=$VOLUME/unrewindable
+REWIND_LOG=$VOLUME/rewind.log
+OWN_SEGMENTS=$VOLUME/own-segments
 DISCARDED_WAL=$VOLUME/rewound
 SYNCHRONOUS=$VOLUME/synchronous.conf
 COPYING=$VOLUME/copy-data
@@ -59,6 +62,19 @@ control() (
     done
 )
 
+# True while data from a backup or a rewind is not consistent yet.
+is_restoring() {
+    [ ! -f "$PGDATA/backup_label" ] || return 0
+    start=$(control 'Backup start location') || exit
+    [ "$start" != 0/0 ]
+}
+
+is_rewound() {
+    label=$PGDATA/backup_label
+    [ -f "$label" ] || label=$label.old
+    has_line "$label" -x 'BACKUP METHOD: pg_rewind'
+}
+
 # Converts a WAL position such as 1/30000A0 to bytes.
 bytes_of() {
     echo $((0x${1%/*} << 32 | 0x${1#*/}))
@@ -101,3 +117,53 @@ has_postmaster() {
     read -r postmaster <"$PGDATA/postmaster.pid" && read -r _ program state _ <"/proc/$postmaster/stat" &&
         [ "$program" = '(postgres)' ] && [ "$state" != Z ]
 } 2>/dev/null
+
+# True if the server has noted the state $1, such as `starting` or `ready`.
+server_is() {
+    [ -f "$PGDATA/postmaster.pid" ] || return 1
+    state=
+    while read -r line || [ -n "$line" ]; do
+        state=$line
+    done <"$PGDATA/postmaster.pid"
+    [ "$state" = "$1" ]
+}
+
+# True if the process with the directory $1 works in the data, as those of a server and of a rewind do.
+uses_data() {
+    # shellcheck disable=SC3013 # Each shell has this test.
+    [ "$1/cwd" -ef "$PGDATA" ]
+}
+
+# True if another process with the name $1 works in the data.
+has_process() {
+    for process in /proc/[0-9]*; do
+        uses_data "$process" && [ "$process" != "/proc/$$" ] && read -r program <"$process/comm" && [ "$program" = "$1" ] && return
+    done
+    return 1
+} 2>/dev/null
+
+# After a restart of the container, another process may have the number in these files. Neither pgctld nor PostgreSQL would
+# then start a server. A crash can also leave them empty.
+remove_stale_locks() {
+    has_postmaster || has_process postgres || rm -f "$PGDATA/postmaster.pid" "$SOCKETS/.s.PGSQL.$PORT.lock"
+}
+
+# Opens the log of the container as file 3. pgctld keeps the output of most programs for itself.
+open_log() {
+    { read -r program <"/proc/$PPID/comm" && [ "$program" = pgctld ] && command exec 3>>"/proc/$PPID/fd/1"; } || exec 3>/dev/null
+}
+
+# Reports the progress of the step $1 in the background. See `work.sh`.
+report() {
+    [ ! -e "${0%/*}/work.sh" ] || exec sh "${0%/*}/work.sh" "$1" 3>&- 9>&- &
+}
+
+# Waits for the end of the step $1, and fails once that has stood still for $2 seconds.
+outlast() {
+    sh "${0%/*}/work.sh" "$1" "$2" >/dev/null
+}
+
+# Lets the operator replace the data, and tells it the reason $1. See `copy_data.sh`.
+give_up_rewinding() {
+    true >"$UNREWINDABLE" && printf 'multigres: unrewindable %s\n' "$1"
+}

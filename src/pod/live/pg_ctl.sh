@@ -101,8 +101,20 @@ keep_clients_out() {
     done </dev/null >/dev/null 2>&1 &
 }
 
+# pgctld gives a shutdown 30 s, and a pooler asks for an immediate one after 10 s. A crash recovery would follow.
+if [ "$1" = stop ] && has_postmaster; then
+    case " $* " in
+    *' -m immediate '*) ! outlast shutdown 3 || exit 0 ;;
+    *)
+        report shutdown
+        pg_ctl "$@" || outlast shutdown 10
+        exit
+        ;;
+    esac
+fi
+
 if [ "$1" = start ]; then
-    if [ -e "$PARTLY_REWOUND" ]; then
+    if [ -e "$PARTLY_REWOUND" ] || has_process pg_rewind; then
         echo "the data is only partly rewound, so PostgreSQL must not start; wait for the rewind, or recreate the instance" >&2
         exit 1
     fi
@@ -116,6 +128,7 @@ if [ "$1" = start ]; then
         exec 9>>"$VOLUME/single.lock"
         sh "$directory/single.sh" prepare
     fi
+    remove_stale_locks
 
     [ ! -f "$PGDATA/standby.signal" ] || [ -f "$PGDATA/backup_label" ] || remove_foreign_histories
     # If a limit or its setting is unknown, the server checks it by itself.
@@ -146,5 +159,6 @@ if [ "$1" = start ]; then
         set -- "$@" -l "$POSTGRESQL_LOG"
         rm -f "$PGDATA/postgresql.log"
     fi
+    report recovery
 fi
 exec pg_ctl "$@"

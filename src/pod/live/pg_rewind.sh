@@ -93,11 +93,56 @@ keep_wal() {
     echo "after $1 on timeline $2; $directory has $kept of its $found segments" >"$DISCARDED_WAL/notice"
 }
 
+# Makes a dry run with the further arguments, up to a line with the words $1. A whole one would fetch all changed data.
+try_until() {
+    words=$1
+    shift
+    # shellcheck disable=SC2016
+    { LC_ALL=C sh -c 'echo $$; exec pg_rewind "$@"' sh "$@" 2>&1 && echo succeeded; } 2>/dev/null | {
+        read -r pid
+        while IFS= read -r line; do
+            [ "$line" != succeeded ] || exit 0
+            printf '%s\n' "$line"
+            case $line in *"$words"*) break ;; esac
+        done
+        [ "${line#*"$words"}" != "$line" ] || exit 1
+        kill "$pid" 2>/dev/null || :
+    }
+}
+
+# Archives the segments before the position $1 that this primary had left to do. Its successor never does, the rewind may
+# remove them, and the start after it needs them. A repository that fails stops no rewind.
+archive_until() {
+    for status in "$PGDATA"/pg_wal/archive_status/????????????????????????.ready; do
+        name=${status##*/}
+        name=${name%.ready}
+        [ -e "$status" ] && [ $(($(start_of "$name") + SEGMENT)) -le "$(bytes_of "$1")" ] || continue
+        timeout -s KILL 20 pgbackrest --stanza=multigres --config="$BACKUP_SETTINGS" --no-archive-async \
+            archive-push "$PGDATA/pg_wal/$name" >/dev/null 2>&1 || return 0
+        mv "$status" "${status%.ready}.done"
+    done
+}
+
+# Ends the script unless pg_rewind has all WAL that it needs. In both cases, the diverged WAL is kept.
+prepare() {
+    code=0
+    trial=$(try_until 'need to copy' "$@" --dry-run --progress) || code=$?
+    fork=$(echo "$trial" | sed -n 's/.*servers diverged at WAL location \(.*\) on timeline /\1 /p')
+    if [ -n "$fork" ] && [ "${trial#*no rewind required}" = "$trial" ]; then
+        # Further attempts would push the WAL of earlier rewinds out.
+        { [ -e "$UNREWINDABLE" ] && has_line "$DISCARDED_WAL/notice" -F "after ${fork% *} "; } || keep_wal "${fork% *}" "${fork#* }"
+        archive_until "${fork% *}"
+        [ "$code" = 0 ] || give_up_rewinding "${trial##*"$NEWLINE"}" >&3
+    fi
+    [ "$code" = 0 ] || refuse "$trial"
+}
+
+open_log
 case " $* " in
 *' --dry-run '*) is_dry=yes ;;
 *) is_dry= ;;
 esac
-[ ! -e "$PARTLY_REWOUND" ] || refuse "an earlier rewind is still running, or was aborted"
+if [ -e "$PARTLY_REWOUND" ] || has_process pg_rewind; then refuse "an earlier rewind is still running, or was aborted"; fi
 save_synchronous_standbys
 if [ -n "${POOLER_ROLE:-}" ]; then
     # pgctld passes the password with which it was started.
@@ -115,26 +160,34 @@ read -r major <"$PGDATA/PG_VERSION"
 if [ "${1-}" = --source-server ] && [ "$major" -lt 16 ]; then
     psql -Xwq -d "$2" -c CHECKPOINT
 fi
-[ -z "$is_dry" ] || exec pg_rewind "$@"
-if [ "${1-}" = --source-server ]; then
-    trial=$(LC_ALL=C pg_rewind "$@" --dry-run 2>&1) || refuse "$trial"
-    fork=$(echo "$trial" | sed -n 's/.*servers diverged at WAL location \(.*\) on timeline /\1 /p')
-    [ "${trial#*rewinding from}" = "$trial" ] || keep_wal "${fork% *}" "${fork#* }"
+if [ -n "$is_dry" ]; then
+    # These words are all that the pooler looks for. Its caller may wait for only a minute.
+    try_until 'servers diverged at' "$@"
+    exit
 fi
+# pg_rewind reads the WAL since the last common checkpoint, which later checkpoints may have removed.
+if has_line "$PGDATA/postgresql.auto.conf" "^restore_command = '[^']"; then set -- "$@" --restore-target-wal; fi
 (
+    cd "$PGDATA"
+    export IS_REWIND=yes
+    : >"$REWIND_LOG"
+    report rewind >&3
+    [ "${1-}" != --source-server ] || prepare "$@"
     : >"$PARTLY_REWOUND"
     sync "$VOLUME"
     code=0
-    output=$(LC_ALL=C pg_rewind "$@" 2>&1) || code=$?
+    LC_ALL=C pg_rewind "$@" --progress >"$REWIND_LOG" 2>&1 || code=$?
+    output=$(sed '/ kB (.*) copied$/d' "$REWIND_LOG")
     if [ "$code" = 0 ]; then
         # pg_rewind removes this file. Without a caller that creates it again, the instance would start as a second primary.
         : >"$PGDATA/standby.signal"
         # It also copies the settings of the source, whose synchronous standbys may be in this instance's cell.
         [ ! -f "$PGDATA/postgresql.auto.conf" ] || sed -i '/^synchronous_standby_names/d' "$PGDATA/postgresql.auto.conf"
         sync "$PGDATA"
+        rm -f "$UNREWINDABLE"
     fi
-    # pg_rewind changes nothing before it prints these words.
-    if [ "$code" = 0 ] || [ "${output#*rewinding from}" = "$output" ]; then
+    # pg_rewind changes nothing before it prints these words. On a full volume, the log has none at all.
+    if [ "$code" = 0 ] || { [ -n "$output" ] && [ "${output#*rewinding from}" = "$output" ]; }; then
         rm "$PARTLY_REWOUND"
         sync "$VOLUME"
     fi

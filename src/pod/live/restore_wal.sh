@@ -16,8 +16,8 @@
 # An instance that is being restored from a backup gets all files until it is consistent. A rewound one has its histories
 # from its primary, and a newer one in the archive is that of an abandoned promotion.
 #
-# While this script runs, an instance is not promoted, and streams nothing. So a standby that accepts connections does not wait
-# for a repository that hangs.
+# While this script runs, an instance is not promoted, and streams nothing. So a standby with consistent data does not wait
+# for a repository that hangs, and it asks nobody for WAL that it has itself.
 set -eu
 PGDATA=$PWD
 . "${0%/*}/lib.sh"
@@ -59,19 +59,6 @@ has_promised() {
     return 1
 }
 
-# True while data from a backup is not consistent yet.
-is_restoring() {
-    [ ! -f backup_label ] || return 0
-    start=$(control 'Backup start location') || exit
-    [ "$start" != 0/0 ]
-}
-
-is_rewound() {
-    label=backup_label
-    [ -f "$label" ] || label=backup_label.old
-    has_line "$label" -x 'BACKUP METHOD: pg_rewind'
-}
-
 # True if a setting has a value. The last of its lines counts.
 is_set() {
     setting=
@@ -81,19 +68,9 @@ is_set() {
     [ -n "$setting" ] && [ "$setting" != "''" ]
 }
 
-# True if PostgreSQL accepts connections, according to the last line of the file.
-is_open() {
-    [ -f postmaster.pid ] || return 1
-    state=
-    while read -r line || [ -n "$line" ]; do
-        state=$line
-    done <postmaster.pid
-    [ "$state" = ready ]
-}
-
 # True while this instance is being promoted: it has synchronous standbys and no primary.
 is_about_to_lead() {
-    is_open && is_set synchronous_standby_names && ! is_set primary_conninfo
+    server_is ready && is_set synchronous_standby_names && ! is_set primary_conninfo
 }
 
 leave_out() {
@@ -108,7 +85,7 @@ is_newer() {
 
 # Prints the seconds that the repository gets for the file $1, or 0 for no limit.
 time_limit() {
-    if [ -f recovery.signal ] || ! is_open; then
+    if [ -f recovery.signal ] || { ! server_is ready && is_restoring; }; then
         echo 0
     elif [ "${1%.history}" = "$1" ] && [ -s "$ARCHIVE_PATIENCE" ] && is_newer "$ARCHIVE_PATIENCE" 30; then
         cat "$ARCHIVE_PATIENCE"
@@ -168,10 +145,29 @@ fetch_until() {
     truncate -s "$SEGMENT" "$2"
 }
 
+# True if PostgreSQL should read its own copy of segment $1, which it tries only after this script. It opens a segment up to
+# three times in one start. If it asks more often, that copy is incomplete.
+prefers_own() {
+    [ ! -f recovery.signal ] && has_segment "$1" || return 1
+    # shellcheck disable=SC3013 # Each shell has this test.
+    [ "$OWN_SEGMENTS" -nt postmaster.opts ] || true >"$OWN_SEGMENTS"
+    case $(grep -cxF "$1" "$OWN_SEGMENTS") in
+    0 | 1 | 2) echo "$1" >>"$OWN_SEGMENTS" ;;
+    *) return 1 ;;
+    esac
+}
+
+# pg_rewind asks for WAL of this instance that it has archived and removed, also from after the fork.
+if [ -n "${IS_REWIND:-}" ]; then
+    exec pgbackrest --stanza=multigres --config="$BACKUP_SETTINGS" --no-archive-async --log-level-console=warn archive-get "$1" "$2"
+fi
+
 if [ -f backup_label ] && ! is_rewound; then
     touch "$COPIED"
     sync "$COPIED"
 fi
+
+[ "${#1}" != 24 ] || ! prefers_own "$1" || exit 1
 
 is_member=
 if has_promised && ! is_restoring; then is_member=yes; fi

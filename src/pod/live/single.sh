@@ -113,6 +113,7 @@ fi
 # A pod that was deleted by force may still run, and PostgreSQL's own lock does not reach into other pods. The caller has
 # opened file 9 on the volume. The server inherits it, and so holds this lock until its last process ends.
 flock -w 3 9 || refuse 'another server may still use this volume. Wait until the former pod has ended'
+remove_stale_locks
 grep -qsxF "$POOLER" "$SINGLE" || appoint
 # Nobody would promote a standby.
 rm -f "$PGDATA/standby.signal"

@@ -5,6 +5,9 @@ PATH=${PATH#*"${0%/*}:"}
 
 case "${0##*/} $*" in
 pg_isready*)
+    # pgctld asks if the process in this file exists. If that is no server, it would never start one.
+    . "${0%/*}/lib.sh"
+    [ ! -e "$PGDATA/postmaster.pid" ] || remove_stale_locks
     if [ "$# $1 $3 $9" = '10 -h -p -t' ] && [ -e "${0%/*}/checks.pl" ] && [ -x /usr/bin/perl ]; then
         LC_ALL=C exec /usr/bin/perl "${0%/*}/checks.pl" ask "$2" "$4" "${10}"
     fi
@@ -16,6 +19,11 @@ pg_isready*)
     # The pooler ignores the version.
     read -r major <"$PGDATA/PG_VERSION" && echo "PostgreSQL $major"
     exit
+    ;;
+'psql -h '*' -c CHECKPOINT; -q')
+    . "${0%/*}/lib.sh"
+    open_log
+    report checkpoint >&3
     ;;
 esac
 # Debian's programs on the path are Perl scripts, which cost ten times as much as those beside the server.

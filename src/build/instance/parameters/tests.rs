@@ -52,6 +52,7 @@ fn only_the_checks_of_pgctld_go_without_a_login_and_no_wrapper_runs() {
             program(&at(folder).join(name), script);
         }
     }
+    beside_library(&at("etc"));
     program(&at("bin/postgres"), real);
     fs::write(at("PG_VERSION"), "17\n").unwrap();
     fs::write(at("etc").join(checks::FILE.0), r#"print "@ARGV""#).unwrap();

@@ -1,0 +1,54 @@
+- name: a step is awaited while it moves data, and no longer once it stands still
+  setup: &rewinding |
+    install work.sh work.sh; stub date 'echo 7'; mkfifo ../pipe
+    ln -s /bin/cat ../pg_rewind; ../pg_rewind ../pipe >/dev/null & exec 4>../pipe
+    # The pipe holds less than this, so the process has read some when the pause ends.
+    stub sleep 'echo >>"$ROOT/seconds"; [ "$(wc -l <"$ROOT/seconds")" -gt 8 ] || head -c 200000 /dev/zero >&4; /bin/sleep 0.05'
+  script: |
+    echo '  1/4 kB (25%) copied' >../rewind.log
+    sh "$ROOT/etc/work.sh" rewind 3 >../output; echo $?; sed -n '1p; 4p' ../output
+  prints: "1 multigres: rewind 7 2 1024 4096 multigres: rewind 7 8 1024 4096"
+- name: its end is reported
+  setup: *rewinding
+  script: |
+    rewind=$!; sh "$ROOT/etc/work.sh" rewind >../output & await test -s ../output
+    kill "$rewind"; wait $!; echo $?; tail -n 1 ../output
+  prints: "0 multigres: ended 7"
+- name: no server starts while a rewind prepares
+  setup: *rewinding
+  script: install pg_ctl pg_ctl.sh; stub pg_ctl :; sh "$ROOT/etc/pg_ctl" start; echo $?
+  prints: "1"
+
+- name: stale locks stop no start, and those of a server stay
+  setup: install pg_ctl pg_ctl.sh; install pg_isready status.sh; stub pg_ctl :; stub pg_isready :; PATH=$ROOT/etc:$PATH
+  script: |
+    locks() { echo "$1" | tee postmaster.pid >../pg_sockets/.s.PGSQL.5432.lock; $2; find .. -name '*.pid' -o -name '*.lock' | wc -l; }
+    locks '' 'pg_ctl start'; locks $$ pg_isready
+    ln -s /bin/sleep postgres; ./postgres 60 & await grep -q postgres /proc/$!/comm
+    locks $! pg_isready; locks '' 'pg_ctl start'
+  prints: 0 0 2 2
+
+- name: own WAL comes first, until PostgreSQL keeps asking for it
+  setup: &standby |
+    install restore_wal.sh restore_wal.sh; stub pgbackrest :; noted 'Backup start location' 0/0
+    touch -d 2020-01-01 postmaster.opts standby.signal; segment 1 3
+    ask() { sh "$ROOT/etc/restore_wal.sh" "00000001000000000000000$1" fetched && echo archive || echo own; }
+  script: ask 3; ask 3; ask 3; ask 3; touch postmaster.opts; ask 3
+  prints: own own own archive own
+- name: a file that waits to be used again is no own WAL
+  setup: *standby
+  script: mv pg_wal/*3 pg_wal/000000010000000000000004; ask 4
+  prints: archive
+
+- name: a failed rewind keeps the diverged WAL once, and archives what is before the fork
+  setup: &diverged |
+    install pg_rewind pg_rewind.sh; stub psql 'echo acknowledged'; stub stat 'echo 1073741824'; stub pgbackrest :
+    stub date 'echo $$Z'; stub pg_rewind 'echo servers diverged at WAL location 0/3000100 on timeline 1; eval "$THEN"'
+    for number in 2 3; do segment 1 $number; touch pg_wal/archive_status/00000001000000000000000$number.ready; done
+    rewind() { THEN=$1 sh "$ROOT/etc/pg_rewind" --source-server host=a $2 >&2; echo $?; ls .. | grep 'rewind\(able\)*$'; }
+  script: rewind false; rewind false; ls ../rewound/*Z pg_wal/archive_status | grep ^0 | cut -c 24-; rewind true
+  prints: 1 unrewindable 1 unrewindable 3 2.done 3.ready 0
+- name: a dry run ends as soon as the pooler has its answer
+  setup: *diverged
+  script: rewind 'exec sleep 100' --dry-run
+  prints: "0"
