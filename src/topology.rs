@@ -48,7 +48,7 @@ mod votes;
 pub use access::{Access, Client};
 pub use backups::{Archiver, BackupOrder, Backups, Run, SurveyOrder};
 pub use client::{Mode, Topology};
-pub use consensus::Consensus;
+pub use consensus::{Consensus, POSTPONED};
 pub use credentials::{ClientCredentials, ComponentTls};
 pub use election::ElectionOrder;
 pub use error::Error;

@@ -218,6 +218,8 @@ pub enum Reason {
     DatabasePending,
     /// The database had data already, so nothing was restored or imported.
     HasData,
+    /// An instance recovers, is rewound or shuts down. The message has its progress. Nothing interrupts it while it advances.
+    Recovering,
 }
 
 impl Reason {

@@ -10,6 +10,7 @@ mod cohort;
 mod decide;
 mod election;
 mod handover;
+mod in_place;
 mod memory;
 mod password;
 mod recover;
@@ -24,6 +25,7 @@ mod steady_status;
 #[cfg(test)]
 mod tests;
 mod wait;
+mod work;
 
 pub use action::{Action, Cause, Outcome};
 pub use backup::{Activity, BackupRequest, BackupStep, BackupTask, Backups, ROLLOUT_TIMEOUT, SILENCE};
@@ -35,3 +37,4 @@ pub use routes::{PrimaryRoute, ReadRoutes};
 pub use safety::{Purpose, may_go};
 pub use state::{Growth, NewRoot, Outdated, Password, Pod, Pool, ShardState};
 pub use wait::{BackupWait, Wait};
+pub use work::Work;

@@ -40,6 +40,8 @@ pub const JOINS_WITHIN: Duration = Duration::from_secs(45);
 /// Time without following after which an instance counts as lost. A slow instance follows again by then, or replays
 /// WAL from the archive.
 pub const LOST_AFTER: Duration = Duration::from_mins(1);
+/// Longest time for which a step is awaited whose progress is unknown.
+pub(crate) const UNMEASURED: Duration = Duration::from_hours(6);
 
 /// Shortest and longest time between two looks at a backup. Each starts programs beside the copy, and slows it.
 pub const LOOK_INTERVALS: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(10));

@@ -26,6 +26,7 @@ mod status;
 mod superuser;
 mod task;
 mod upkeep;
+mod work;
 
 use std::time::Duration;
 

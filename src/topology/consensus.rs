@@ -15,11 +15,19 @@ use super::election::{ElectionOrder, elect};
 use super::handover::{DirectClients, Handover, HandoverOrder};
 use super::observe::{leader_of, observe_poolers, observe_without};
 use super::proto::multigres::Id;
+use super::registered::Pooler;
 use super::roles::ObservedPooler;
 use super::{Access, Client, Error, poolers, repair, root, sql};
 
-/// Longest duration of the checkpoint before a handover.
-const CHECKPOINT: Duration = Duration::from_mins(2);
+/// Time after which a handover is postponed if its checkpoint has not ended, so that repairs get a turn.
+const CHECKPOINT: Duration = Duration::from_mins(10);
+/// The reason of such a handover.
+pub const POSTPONED: &str = "its checkpoint is still running, so the handover is postponed";
+/// Duration of a checkpoint in which clients leave little for the next one.
+const QUICK: Duration = Duration::from_secs(2);
+/// Times for which a handover waits for the shutdown of a primary, with and without a checkpoint before. Its pooler first gives
+/// open transactions 3 s.
+const SHUTDOWN: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(4));
 /// Interval and time limit of the probes of a primary.
 const PROBE: Duration = Duration::from_secs(1);
 
@@ -92,6 +100,24 @@ impl Consensus for Offline {
     }
 }
 
+/// Repeats the checkpoint of a primary for as long as each is much shorter than the one before.
+async fn write_checkpoints(primary: &Pooler) -> Result<(), String> {
+    let mut last = Duration::MAX;
+    loop {
+        let began = Instant::now();
+        let written =
+            timeout(CHECKPOINT, sql::execute(primary, "checkpoint".to_owned(), CHECKPOINT * 2)).await;
+        if let Err(error) = written.map_err(|_| POSTPONED)? {
+            tracing::warn!(%error, "the handover begins without a checkpoint");
+            return Ok(());
+        }
+        if !(QUICK..last / 2).contains(&began.elapsed()) {
+            return Ok(());
+        }
+        last = began.elapsed();
+    }
+}
+
 impl Access {
     /// Makes a standby the primary. Returns its pod, or the reason why this failed. Dropping the future leaves the
     /// shard without a primary until an election.
@@ -109,15 +135,16 @@ impl Access {
         let first = Handover::of(&poolers, order)?;
         let primary = leader_of(&poolers).map_err(|error| error.to_string())?;
         let preparation = async {
-            if let Err(error) = sql::execute(primary.pooler, "checkpoint".to_owned(), CHECKPOINT).await {
-                tracing::warn!(%error, "the handover begins without a checkpoint");
-            }
+            write_checkpoints(primary.pooler).await?;
             first.await_replay().await
         };
-        tokio::select! {
-            prepared = poolers::unless_lost(primary.pooler, preparation) => prepared?,
-            () = hurry => tracing::warn!("the handover begins unprepared, because the pod of the primary terminates"),
-        }
+        let patience = tokio::select! {
+            prepared = poolers::unless_lost(primary.pooler, preparation) => prepared.map(|()| SHUTDOWN.0)?,
+            () = hurry => {
+                tracing::warn!("the handover begins unprepared, because the pod of the primary terminates");
+                SHUTDOWN.1
+            }
+        };
         // An orchestrator that has not reached a new pod yet removes it from the cohort, and the others add it again.
         let deadline = Instant::now() + REJOINING;
         loop {
@@ -131,7 +158,7 @@ impl Access {
             if primary.rule.cohort_members.iter().any(|id| !now.rule.cohort_members.contains(id)) {
                 return Err("the cohort has lost a member during the checkpoint".to_owned());
             }
-            return handover.carry_out(shard, clients).await;
+            return handover.carry_out(shard, clients, patience).await;
         }
     }
 

@@ -4,6 +4,7 @@
 //! hold statements until the next primary serves. If this process ends after any step, the next one or an orchestrator
 //! sees a primary that has resigned, and elects one.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -110,10 +111,13 @@ impl<'a> Handover<'a> {
     }
 
     /// Returns the pod of the new primary, once the other voters follow it or have failed to.
+    ///
+    /// If the primary has not shut down within `patience`, the standbys go on alone, as in an election. It is rewound later.
     pub async fn carry_out(
         &self,
         shard: &MultiShardSpec,
         clients: &dyn DirectClients,
+        patience: Duration,
     ) -> Result<String, String> {
         let policy = shard.durability_policy;
         let rule = self.term.outgoing();
@@ -125,10 +129,13 @@ impl<'a> Handover<'a> {
         let demotion = demotion.map(|ended| ended.unwrap_or_else(|error| Err(error.to_string()))).shared();
         // A primary sends all of its WAL when it shuts down. Its restart then takes more than a second, because pgctld
         // checks only once in a second if PostgreSQL is up.
-        tokio::select! {
-            demoted = demotion.clone() => drop(demoted?),
-            _ = join_all(self.standbys.iter().map(|standby| end_of_stream(standby))) => {}
-        }
+        let cells: BTreeSet<_> =
+            self.standbys.iter().filter_map(|standby| Some(&standby.id.as_ref()?.cell)).collect();
+        let is_left_behind = tokio::select! {
+            demoted = demotion.clone() => demoted.map(|_| false)?,
+            _ = join_all(self.standbys.iter().map(|standby| end_of_stream(standby))) => false,
+            () = sleep(patience), if policy.is_met_by(self.standbys.len(), cells.len()) => true,
+        };
 
         tracing::info!("handover: recruiting the standbys");
         let recruits =
@@ -136,7 +143,8 @@ impl<'a> Handover<'a> {
         let mut cohort = join_all(recruits).await;
         let agree = cohort.iter().all(|voter| voter.recruited == cohort[0].recruited);
         cohort.push(voter(self.leader.pooler, Err("it is being demoted".to_owned())));
-        let needs_primary = !agree || successor(&cohort, rule, policy, &self.order.to).is_err();
+        let needs_primary =
+            !(agree || is_left_behind) || successor(&cohort, rule, policy, &self.order.to).is_err();
         if needs_primary {
             cohort.pop();
             cohort.push(voter(self.leader.pooler, demotion.clone().await));
@@ -165,7 +173,8 @@ impl<'a> Handover<'a> {
         };
         let promotion = promotion.shared();
         let former = async {
-            if is_announced || (chosen.pod != self.order.from && promotion.clone().await.is_ok()) {
+            let is_demoted = chosen.pod != self.order.from && !is_left_behind;
+            if is_announced || (is_demoted && promotion.clone().await.is_ok()) {
                 tracing::info!("handover: rewinding the former primary");
                 drop(demotion.await);
                 if !is_announced {

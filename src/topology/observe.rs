@@ -5,7 +5,7 @@ use futures::FutureExt;
 use futures::future::join_all;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShardSpec;
-use multigres_planner::roles::Roles;
+use multigres_planner::roles::{PoolerId, Roles};
 
 use super::cohort::CohortLeader;
 use super::poolers::LoginFailure;
@@ -123,6 +123,14 @@ async fn ask(pooler: Pooler, lost: Option<&str>, is_single: bool) -> ObservedPoo
     let is_unreachable = answer.as_ref().is_err_and(Error::is_unsent);
     let observed = ObservedPooler::new(pooler, answer.ok());
     ObservedPooler { login_failure, is_locked_up, is_unreachable, is_of_other_version, ..observed }
+}
+
+impl Access {
+    /// True if the PostgreSQL of a pooler runs, but refuses logins, as during a recovery.
+    pub async fn refuses_logins(&self, pooler: &PoolerId) -> bool {
+        let Ok(pooler) = self.pooler(pooler).await else { return false };
+        poolers::login_failure(&pooler).await == Some(LoginFailure::Refused)
+    }
 }
 
 /// The primary among these poolers.

@@ -126,6 +126,11 @@ pub enum BackupStep {
 }
 
 impl Backups {
+    /// True if an instance that starts from the newest backup can catch up.
+    pub(super) fn can_be_copied(&self) -> bool {
+        self.restorable == Some(Ok(())) && !(self.is_urgent || self.is_moving || self.is_misled)
+    }
+
     /// The pod that takes a backup, started by this process or an earlier one.
     pub(super) fn source(&self, now: Timestamp) -> Option<&str> {
         let own = if let Some(BackupTask::Take(pod)) = &self.task { Some(pod.as_str()) } else { None };

@@ -59,35 +59,42 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
     decision.switchover = answer;
     // The roles are changing, so nothing can be concluded from them.
     if shard.handovers.is_under_way {
-        decision.action = repair::of_deadlocked(shard, memory);
+        decision.action = repair::of_deadlocked(shard, memory)
+            .filter(|action| memory.steps.interrupted_by(action, shard).is_none());
         decision.rollout_wait = shard.has_work().then_some(Wait::Handover);
         decision.backup_wait = backup::propose(shard, decision.activity).map(|_| BackupWait::Step);
         return decision;
     }
     let rollout = rollout::propose(shard, decision.without_primary);
-    let rollout = rollout.map(|step| handover::instead_of(shard, memory, step?));
+    let rollout = rollout.map(|step| {
+        let step = handover::instead_of(shard, memory, step?)?;
+        memory.steps.interrupted_by(&step, shard).cloned().map_or(Ok(step), |pod| Err(Wait::NotReady(pod)))
+    });
     let (password, backup) = (password::propose(shard), backup::propose(shard, decision.activity));
 
     // The order of precedence. Writes come first, then copies, then what people have asked for. A rollout comes before
     // a backup that is not urgent, but lets one start in each pass in which it has no step, once that has waited for long.
-    decision.action = memory.choose([
-        election::propose(shard, memory),
-        repair::of_deadlocked(shard, memory),
-        recover::of_half_promoted(shard, memory),
-        recover::propose(shard, memory),
-        handover::of_refusing(shard, memory),
-        handover::of_terminating(shard, memory),
-        cohort::propose(shard, memory),
-        repoint_standby::propose(shard, memory),
-        repair::propose(shard, memory),
-        handover::to_later_timeline(shard, memory),
-        password.clone().and_then(Result::ok),
-        backup.clone().and_then(Result::ok).filter(|_| shard.backups.is_urgent),
-        rollout.clone().and_then(Result::ok),
-        switchover.flatten(),
-        backup.clone().and_then(Result::ok),
-        handover::to_preferred(shard, memory),
-    ]);
+    decision.action = memory.choose(
+        shard,
+        [
+            election::propose(shard, memory),
+            repair::of_deadlocked(shard, memory),
+            recover::of_half_promoted(shard, memory),
+            recover::propose(shard, memory),
+            handover::of_refusing(shard, memory),
+            handover::of_terminating(shard, memory),
+            cohort::propose(shard, memory),
+            repoint_standby::propose(shard, memory),
+            repair::propose(shard, memory),
+            handover::to_later_timeline(shard, memory),
+            password.clone().and_then(Result::ok),
+            backup.clone().and_then(Result::ok).filter(|_| shard.backups.is_urgent),
+            rollout.clone().and_then(Result::ok),
+            switchover.flatten(),
+            backup.clone().and_then(Result::ok),
+            handover::to_preferred(shard, memory),
+        ],
+    );
 
     decision.beyond_repair = repair::left_to_a_person(shard, memory);
     decision.departures = cohort::departures(shard);

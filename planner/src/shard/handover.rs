@@ -108,6 +108,12 @@ impl Tenure {
         }
     }
 
+    pub(super) fn forget_attempt(&mut self) {
+        if let Some((_, attempts)) = &mut self.attempts {
+            attempts.count = attempts.count.saturating_sub(1);
+        }
+    }
+
     fn attempts_for(&self, cause: &Cause) -> Option<Attempts> {
         self.attempts.as_ref().filter(|(tried, _)| tried == cause).map(|(_, attempts)| *attempts)
     }

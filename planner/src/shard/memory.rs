@@ -10,6 +10,7 @@ use super::recover::Faults;
 use super::repair::{self, Losses};
 use super::repoint_standby::Told;
 use super::steady_status::Proven;
+use super::work::{Steps, Work};
 use super::{Action, Outcome, Pool, ShardState, rejoin};
 use crate::Moment;
 use crate::times::FRESH;
@@ -33,6 +34,7 @@ pub struct ShardMemory {
     pub(super) interregnum: Interregnum,
     pub(super) losses: Losses,
     pub(super) proven: Proven,
+    pub(super) steps: Steps,
     pub(super) tenure: Tenure,
     pub(super) told: Told,
 }
@@ -63,9 +65,36 @@ impl ShardMemory {
         self.losses.note_rewind(uid, is_supported, now);
     }
 
+    /// Remembers what the pod with this uid works on.
+    pub fn note_work(&mut self, uid: &str, work: Work, now: Moment) {
+        self.steps.note(uid, work, now);
+    }
+
+    /// True if the pod with this uid has a step that makes progress.
+    pub fn is_working(&self, uid: &str, now: Moment) -> bool {
+        self.steps.is_working(uid, now)
+    }
+
+    /// Remembers that a pod has diverged and could not be rewound, and that its successor could replace the data.
+    pub fn note_unrewindable(&mut self, pod: &str, now: Moment) {
+        self.losses.in_place.note_failure(pod, now);
+    }
+
+    /// The instance whose next pod may replace its data with a backup.
+    pub fn replaceable(&self) -> Option<&str> {
+        self.losses.in_place.permitted()
+    }
+
+    /// Remembers that the last handover has not begun, because its checkpoint is still running. That is no failed attempt.
+    pub fn note_postponed_handover(&mut self) {
+        self.tenure.forget_attempt();
+    }
+
     /// True if a volume is about to be deleted, so that the next observation must look for a complete backup.
     pub fn needs_backup(&self, now: Moment) -> bool {
-        self.losses.is_recreation_due(now) || self.losses.unmended.is_some()
+        self.losses.is_recreation_due(now)
+            || self.losses.unmended.is_some()
+            || self.losses.in_place.has_failures()
     }
 
     /// Remembers an observation, and adds the ends of pods that it does not show yet.
@@ -99,12 +128,13 @@ impl ShardMemory {
         self.tenure.update(shard);
         self.interregnum.update(shard);
         self.told.update(shard);
+        self.steps.update(shard);
         // While a person works on a paused shard, no fault begins.
         if shard.is_paused {
             self.losses.restart_countdown();
         } else {
             self.faults.update(shard);
-            repair::update(&mut self.losses, shard);
+            repair::update(&mut self.losses, shard, &self.steps);
         }
     }
 
@@ -118,10 +148,18 @@ impl ShardMemory {
         now.since(self.unled_since.unwrap_or(now))
     }
 
-    /// Chooses the first proposal. One that has failed goes to the end of the line, because it may be refused forever,
+    /// Chooses the first proposal that interrupts no step. One that has failed goes to the end of the line, because it may be refused forever,
     /// for example by a user's disruption budget.
-    pub(super) fn choose(&mut self, proposals: impl IntoIterator<Item = Option<Action>>) -> Option<Action> {
-        let proposals: Vec<Action> = proposals.into_iter().flatten().collect();
+    pub(super) fn choose(
+        &mut self,
+        shard: &ShardState,
+        proposals: impl IntoIterator<Item = Option<Action>>,
+    ) -> Option<Action> {
+        let proposals: Vec<Action> = proposals
+            .into_iter()
+            .flatten()
+            .filter(|action| self.steps.interrupted_by(action, shard).is_none())
+            .collect();
         self.failed.retain(|failed| proposals.contains(failed));
         proposals.into_iter().min_by_key(|action| self.failed.iter().position(|failed| failed == action))
     }

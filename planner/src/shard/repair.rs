@@ -7,6 +7,7 @@
 //!   with its own monitor, while its probes pass. It is restarted too.
 //! - **Rewind**: an instance with WAL that its primary does not have cannot follow, and Multigres v0.1.0 does not
 //!   notice this once PostgreSQL runs as a standby. A rewind discards that WAL.
+//! - **Restore in place**: if the rewind of a diverged instance fails again and again. See `in_place`.
 //! - **Recreate**: if a rewind does not help and the user allows it, the volume is deleted, and a new one is
 //!   restored from the backup and the archive.
 //!
@@ -17,13 +18,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::in_place::InPlace;
+use super::work::Steps;
 use super::{Action, Cause, Outcome, Pod, Purpose, ShardMemory, ShardState, may_go};
 use crate::Moment;
 use crate::roles::PoolerState;
 use crate::times::LOST_AFTER;
 
-/// Longest time for which an instance that replays WAL from the archive does not count as lost. One that takes
-/// longer probably cannot reach its primary.
+/// Longest time for which an instance that has caught up with the archive does not count as lost. One that still does not
+/// stream probably cannot reach its primary.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_hours(6);
 /// Time after which a pooler that is locked up counts as deadlocked. It holds the lock while it closes its connections.
 const DEADLOCKED_AFTER: Duration = Duration::from_secs(20);
@@ -45,6 +48,7 @@ pub(super) struct Losses {
     /// By the uid of the pod.
     absences: BTreeMap<String, Absence>,
     candidate: Option<Candidate>,
+    pub(super) in_place: InPlace,
     /// The pod whose volume would be deleted if the user allowed it.
     pub(super) unmended: Option<String>,
     /// The recent restarts, by the name of the pod.
@@ -75,10 +79,9 @@ impl Candidate {
 /// An instance that does not follow.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Absence {
-    /// Moment of the first observation, or of the first known WAL position. The position is unknown while a volume is
-    /// being restored.
+    /// Moment of the first observation, of the first known WAL position, or of the last one that was far behind.
     begun: Moment,
-    /// Moment since which the instance has neither streamed nor replayed more WAL.
+    /// Moment since which the instance has neither streamed nor made progress.
     since: Moment,
     /// Moment of the last observation, if its pooler did not answer then.
     silent: Option<Moment>,
@@ -106,11 +109,11 @@ impl Absence {
 
     /// Stores how far the instance has replayed WAL. After a long absence, it replays the archive before it
     /// streams, and is not lost in the meantime.
-    fn note_progress(&mut self, replayed: &str, now: Moment) {
-        if replayed.is_empty() || replayed == self.replayed {
+    fn note_progress(&mut self, PoolerState { replayed, is_behind, .. }: &PoolerState, now: Moment) {
+        if replayed.is_empty() || *replayed == self.replayed {
             return;
         }
-        if self.replayed.is_empty() {
+        if self.replayed.is_empty() || *is_behind {
             self.begun = now;
         }
         replayed.clone_into(&mut self.replayed);
@@ -122,6 +125,7 @@ impl Absence {
 
 impl Losses {
     pub(super) fn note(&mut self, action: &Action, outcome: Outcome, now: Moment) {
+        self.in_place.note(action, outcome);
         match action {
             Action::End { pod, cause, .. } if cause.restarts() && outcome == Outcome::Done => {
                 self.restarted.insert(pod.clone(), now);
@@ -171,7 +175,7 @@ impl Losses {
 
     /// The lost member, if a rewind has not helped, and the shard can do without its data.
     fn beyond_rewind<'s>(&'s self, shard: &'s ShardState) -> Option<&'s Pod> {
-        let (pod, absence) = self.lost(shard)?;
+        let (pod, absence) = self.lost(shard).filter(|(pod, _)| !self.in_place.awaits(pod))?;
         absence.rewound.filter(|at| shard.now.since(*at) >= LOST_AFTER)?;
         may_go(shard, &pod.name, Purpose::Recreate).is_ok().then_some(pod)
     }
@@ -183,7 +187,7 @@ fn not_following(shard: &ShardState) -> impl Iterator<Item = (&Pod, &PoolerState
 }
 
 /// Remembers an observation.
-pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
+pub(super) fn update(losses: &mut Losses, shard: &ShardState, steps: &Steps) {
     let now = shard.now;
     // An instance that is missing only because the topology does not answer keeps its times.
     if shard.roles.unseen.is_empty() {
@@ -193,7 +197,8 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
         let new = || Absence { begun: now, since: now, ..Absence::default() };
         let absence = losses.absences.entry(pod.uid.clone()).or_insert_with(new);
         absence.note_answer(shard.roles.is_silent(&pod.name), now);
-        absence.note_progress(&member.replayed, now);
+        absence.note_progress(member, now);
+        absence.since = absence.since.max(steps.advanced(&pod.uid).unwrap_or_default());
         // A crash recovery would begin anew after a restart, and no other instance takes over.
         if shard.durability.is_single() && (member.is_recovering || !member.stopped) {
             absence.since = now;
@@ -205,6 +210,8 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
         let has_helped = shard.roles.members.get(pod).is_some_and(PoolerState::is_up_to_date);
         now.since(*at) < if has_helped { LOST_AFTER } else { RESTART_AGAIN }
     });
+    let lost = losses.lost(shard).map(|(pod, _)| pod.name.clone());
+    losses.in_place.update(shard, lost.as_deref());
     let lost = losses.beyond_rewind(shard);
     let confirmed = lost.filter(|_| shard.may_recreate).map(|pod| pod.uid.clone());
     losses.unmended = lost.filter(|_| !shard.may_recreate).map(|pod| pod.name.clone());
@@ -220,10 +227,7 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState) {
 
 /// The instance that needs a new volume, if the user does not let the operator delete the old one.
 pub(super) fn left_to_a_person(shard: &ShardState, memory: &ShardMemory) -> Option<String> {
-    let backups = &shard.backups;
-    let can_be_copied =
-        backups.restorable == Some(Ok(())) && !(backups.is_urgent || backups.is_moving || backups.is_misled);
-    memory.losses.unmended.clone().filter(|_| can_be_copied)
+    memory.losses.unmended.clone().filter(|_| shard.backups.can_be_copied())
 }
 
 /// Proposes to restart a deadlocked pooler. A handover or a rewind may be waiting for it.
@@ -257,6 +261,9 @@ pub(super) fn propose(shard: &ShardState, ShardMemory { losses, .. }: &ShardMemo
         return Some(Action::end(pod, Cause::Silent));
     }
     let (lost, absence) = losses.lost(shard)?;
+    if losses.in_place.awaits(lost) {
+        return losses.in_place.propose(shard, lost);
+    }
     let pod = lost.name.clone();
     if !lost.ready && may_restart(lost, Purpose::Restart) {
         return Some(Action::end(lost, Cause::Silent));

@@ -13,6 +13,7 @@ mod rollout;
 mod routes;
 mod single;
 mod steady_status;
+mod work;
 mod world;
 
 use std::cell::Cell;

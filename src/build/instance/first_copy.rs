@@ -55,6 +55,13 @@ pub fn name_retained(shard: &MultiShard, pods: &[String], manifests: &mut [Manif
     }
 }
 
+/// Lets the next pod of an instance replace its data, if no rewind has worked on it.
+pub fn name_replaceable(shard: &MultiShard, pod: &str, manifests: &mut [Manifest]) {
+    if let Some((name, script)) = file(&shard.spec, shard.status.as_ref()) {
+        set_script(shard, manifests, name, format!("REPLACEABLE='{pod}'\n{script}"));
+    }
+}
+
 /// The init container that runs the script. After a return to an older revision, the ConfigMap lacks it.
 pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool) -> Option<Container> {
     if !shard.pods.has(Feature::FirstCopy) {

@@ -16,7 +16,7 @@ use super::memory::Task;
 use super::observe::Seen;
 use super::superuser::{self, Review};
 use super::task::Running;
-use super::{Context, backups, failover, routes};
+use super::{Context, backups, failover, routes, work};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
@@ -24,7 +24,7 @@ use crate::events::EventReason;
 use crate::metrics::RepairKind;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
-use crate::topology::{Access, HandoverOrder, PoolerId};
+use crate::topology::{Access, HandoverOrder, POSTPONED, PoolerId};
 
 /// Grace period of a deadlocked pod, in seconds. Its pooler cannot shut down, and would use up the usual minute. The
 /// first request must have it, because a kubelet that has begun to stop a container keeps its time.
@@ -149,7 +149,13 @@ impl Actor<'_> {
                 self.cx.metrics.repaired(RepairKind::Restarted);
             }
             let whose = if cause.deposes() { " of the primary" } else { "" };
-            self.tell(pod, reason, format!("{verb} pod {pod}{whose}: {cause}")).await;
+            let why = if self.cx.memory.with(self.shard, |known| known.planner.replaceable() == Some(pod)) {
+                "no rewind has worked, so a backup replaces its data. Its diverged WAL stays in /data/rewound"
+                    .to_owned()
+            } else {
+                cause.to_string()
+            };
+            self.tell(pod, reason, format!("{verb} pod {pod}{whose}: {why}")).await;
         }
         Ok(has_ended)
     }
@@ -171,6 +177,9 @@ impl Actor<'_> {
         cx.memory.tasks.spawn(async move {
             let routes::PrimaryService(shard, cx) = &clients;
             let result = global.hand_over(&shard.spec, &order, Box::pin(hurry), &clients).await;
+            if result.as_ref().is_err_and(|why| why == POSTPONED) {
+                cx.memory.with(shard, |known| known.planner.note_postponed_handover());
+            }
             drop(running);
             if let Err(why) = result {
                 let note = format!("Pod {} could not hand over to {}: {why}", order.from, order.to);
@@ -221,9 +230,7 @@ impl Actor<'_> {
                     cx.events.of_pod(&about, &pod, EventReason::InstanceRewound, note).await;
                 }
                 Err(error) if is_supported => {
-                    let note =
-                        format!("Pod {pod} does not follow the primary and could not be rewound: {error}");
-                    cx.events.warning(&about, EventReason::RewindFailed, note).await;
+                    work::explain_rewind(&shard, &cx, &pod, error.to_string()).await
                 }
                 Err(_) => {}
             }

@@ -18,6 +18,7 @@ use super::notices::Collations;
 use super::primary::Primary;
 use super::readiness::ReadySince;
 use super::superuser::memory::KnownPassword;
+use super::work::Readings;
 use crate::controllers::runtime::reported::Reported;
 use crate::controllers::runtime::stores::Waker;
 use crate::memory::{Memories, PerObject};
@@ -48,6 +49,7 @@ pub(super) struct Remembered {
     /// A role whose Secret has the hash of a password.
     pub role_with_hash: Option<String>,
     pub lost: Lost,
+    pub readings: Readings,
     pub primary: Primary,
     pub joined: Joined,
     pub collations: Option<Collations>,

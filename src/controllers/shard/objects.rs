@@ -41,6 +41,9 @@ pub async fn apply(
     // Fake nodes run no script.
     if !cx.topology.is_absent() {
         first_copy::name_retained(shard, &volumes::retained(shard, cx, pass.built), &mut wanted.manifests);
+        if let Some(pod) = cx.memory.with(shard, |known| known.planner.replaceable().map(str::to_owned)) {
+            first_copy::name_replaceable(shard, &pod, &mut wanted.manifests);
+        }
         if let Ok(tenant) = tenant::of(cx, shard).await {
             bucket_mark::add_script(shard, &tenant.owner_of_backups(), &mut wanted.manifests);
         }

@@ -15,7 +15,7 @@ use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
 use super::observe::Seen;
 use super::upkeep::Done;
-use super::{Context, backups, import, notices};
+use super::{Context, backups, import, notices, work};
 use crate::controllers::child::{Report, StatusParts, startup_secrets};
 use crate::controllers::runtime::intervals::{POLL_INTERVAL, fast_poll};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
@@ -86,7 +86,9 @@ pub async fn report(
     let report = Report {
         troubles: troubles.into_iter().chain(import.as_ref().and_then(import::trouble)).collect(),
         requirements: vec![serving, following],
-        awaits: stuck.or_else(|| wait.map(|wait| (wait.reason(), wait.to_string()))),
+        awaits: work::follow(shard, cx, &state)
+            .or(stuck)
+            .or_else(|| wait.map(|wait| (wait.reason(), wait.to_string()))),
         conditions: [rewritten(&containers).filter(|_| !state.is_paused), restore.condition, backed_up]
             .into_iter()
             .flatten()

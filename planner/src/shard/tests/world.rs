@@ -106,6 +106,8 @@ struct Volume {
     /// Its newest commit. None until it has joined for the first time.
     commit: Option<u64>,
     damage: Option<Damage>,
+    /// Seconds that its next start takes. An interrupted one begins anew.
+    unreplayed: u64,
 }
 
 /// A reason why a volume does not follow the primary.
@@ -146,6 +148,8 @@ struct Instance {
     /// True if that pooler does not answer either, because it is deadlocked.
     is_locked_up: bool,
     exporter: bool,
+    /// The seconds at which its recovery began and will end.
+    recovery: Option<(u64, u64)>,
     /// True if it streams from the primary, if there is one.
     follows: bool,
     /// True if it gets commits only when they need its copy.
@@ -197,6 +201,9 @@ impl World {
                 break;
             }
             self.follow_advice();
+            if self.pods.values().any(|pod| pod.recovery.is_some_and(|(_, end)| end > self.now + 3600)) {
+                self.now += 3600;
+            }
             self.happen(&Event::Run { passes: 1, seconds: 15, progress: true });
             self.happen(&Event::Run { passes: 1, seconds: 15, progress: true });
         }

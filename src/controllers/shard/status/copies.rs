@@ -9,6 +9,7 @@ use kube::ResourceExt;
 use kube::api::{Api, LogParams};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{CopyProgress, MultiShard};
+use multigres_planner::shard::Work;
 use tokio::time::timeout;
 
 use crate::controllers::shard::{Context, job_message};
@@ -45,7 +46,12 @@ pub async fn observe(
             containers.into_iter().map(|(pod, container)| read(&api, cx, pod, container)).collect();
         (at, copies) = (now, join_all(readings).await.into_iter().flatten().collect());
     }
-    cx.memory.with(shard, |known| known.copies = Some((at, copies.clone())));
+    cx.memory.with(shard, |known| {
+        known.copies = Some((at, copies.clone()));
+        for (pod, copy) in pods.iter().filter_map(|(key, pod)| Some((pod, copies.get(&*key.name)?))) {
+            known.planner.note_work(&pod.uid, Work::Measured { step: 0, mark: copy.bytes }, at);
+        }
+    });
     Some(copies)
 }
 

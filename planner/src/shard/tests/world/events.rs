@@ -50,6 +50,8 @@ pub enum Event {
     Delete(usize),
     /// The containers of a pod crash.
     Crash(usize),
+    /// Like that, and its recovery takes this many seconds.
+    CrashUnderLoad(usize, u64),
     /// PostgreSQL of a pod ends, and its pooler does not start it again.
     Hang(usize),
     /// The pooler of a pod deadlocks.
@@ -114,6 +116,7 @@ fn event() -> impl Strategy<Value = Event> {
     let damages = &[Damage::Stranded, Damage::Diverged, Damage::Hopeless, Damage::Corrupt];
     let instances = prop_oneof![
         2 => pod().prop_map(Event::Crash),
+        1 => (pod(), 0..17).prop_map(|(pod, bits)| Event::CrashUnderLoad(pod, 1_u64 << bits)),
         2 => pod().prop_map(Event::Hang),
         1 => pod().prop_map(Event::Deadlock),
         1 => pod().prop_map(Event::LoseNode),
@@ -206,6 +209,12 @@ impl World {
             Event::RefuseHandovers => self.refuses_handovers = true,
             Event::Delete(pod) => self.hurt(pod, |pod| pod.terminating = true),
             Event::Crash(pod) => self.hurt(pod, |pod| pod.alive = false),
+            Event::CrashUnderLoad(pod, seconds) => {
+                self.hurt(pod, |pod| pod.alive = false);
+                if let Some(volume) = self.slot(pod).and_then(|slot| self.volumes.get_mut(&slot)) {
+                    volume.unreplayed = seconds;
+                }
+            }
             Event::Hang(pod) => self.hurt(pod, |pod| pod.hangs = true),
             Event::Deadlock(pod) => self.hurt(pod, |pod| (pod.hangs, pod.is_locked_up) = (true, true)),
             Event::LoseNode(pod) => {

@@ -15,6 +15,13 @@ impl World {
             let archives = |(slot, _)| slot == slot_of(pod) && self.answering(slot).is_some();
             check(!(action.is_planned() && self.backlog.is_some_and(archives)), "WAL is left unarchived");
         }
+        if let Action::End { pod, .. } | Action::Rewind(pod) | Action::Recreate { pod, .. } = action {
+            let is_removed = self.pools[slot_of(pod).0].desired.is_none();
+            check(
+                is_removed || self.pods[&slot_of(pod)].recovery.is_none(),
+                "a step that makes progress is interrupted",
+            );
+        }
         match action {
             Action::End { pod, cause, .. } => self.judge_end(slot_of(pod), cause, &check),
             Action::HandOver { from, to, .. } => {

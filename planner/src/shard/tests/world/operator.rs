@@ -131,7 +131,8 @@ impl World {
                 member.role = pod.serving.then_some(if is_primary { Role::Primary } else { Role::Standby });
                 member.streaming = pod.follows && self.primary.is_some_and(|primary| primary != slot);
                 member.locked_out = !pod.serving && !pod.hangs && pod.password != self.password;
-                member.stopped = pod.hangs || volume.damage == Some(Damage::Corrupt);
+                member.stopped =
+                    pod.hangs || pod.recovery.is_some() || volume.damage == Some(Damage::Corrupt);
                 member.has_taken_part = volume.commit.is_some();
                 member.abandoned = primary.is_some() && volume.damage == Some(Damage::Stranded);
                 member.hidden_fault = self.fault.filter(|_| is_primary);
@@ -150,6 +151,17 @@ impl World {
     }
 
     pub fn pass(&mut self) {
+        for pod in self.pods.values() {
+            let measured = |(began, _): (u64, u64)| Work::Measured {
+                step: began.cast_signed(),
+                mark: self.now.cast_signed(),
+            };
+            self.memory.note_work(
+                &pod.uid,
+                pod.recovery.map_or(Work::Idle, measured),
+                Moment(Duration::from_secs(self.now)),
+            );
+        }
         let mut shard = self.observe();
         let decision = decide(&mut shard, &mut self.memory);
         self.assert_counted(&shard);

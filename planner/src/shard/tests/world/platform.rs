@@ -80,6 +80,11 @@ impl World {
                 self.registered.insert(slot);
                 self.readers.extend(pod.is_reader.then_some(slot));
             }
+        } else if !pod.serving && !pod.hangs && volume.unreplayed > 0 {
+            pod.recovery.get_or_insert((self.now, self.now + volume.unreplayed));
+            if pod.recovery.take_if(|(_, end)| *end <= self.now).is_some() {
+                volume.unreplayed = 0;
+            }
         } else if !pod.serving {
             pod.serving =
                 pod.password == self.password && !pod.hangs && volume.damage != Some(Damage::Corrupt);
@@ -100,6 +105,7 @@ impl World {
         for (slot, pod) in &mut self.pods {
             let damage = self.volumes.get(slot).and_then(|volume| volume.damage);
             pod.serving &= pod.alive && !pod.hangs && !pod.terminating && damage != Some(Damage::Corrupt);
+            pod.recovery.take_if(|_| !pod.alive || pod.hangs);
             pod.follows &= pod.serving && damage.is_none();
         }
         let serves = |slot: &Slot| self.pods.get(slot).is_some_and(|pod| pod.serving && !pod.is_reader);

@@ -1,0 +1,101 @@
+//! Tests the long steps of `a-0`, and the restore of its data in place.
+
+use super::*;
+
+/// The first action, if the pod reports its work every five seconds.
+fn first_action(change: Change, work: impl Fn(i64) -> Work) -> String {
+    let mut passes = Passes::new(shard(), |shard| {
+        (shard.may_recreate, shard.backups.restorable) = (true, Some(Ok(())));
+        shard.stop("a-0");
+        change(shard);
+    });
+    let action = (5..30_000_u32).step_by(5).find_map(|second| {
+        passes.memory.note_work("a-0", work(second.into()), Moment(Duration::from_secs(second.into())));
+        Some(format!("{second}: {}", in_words(&passes.at(second.into()).action?)))
+    });
+    action.unwrap_or_default()
+}
+
+#[test]
+fn a_step_is_interrupted_only_a_minute_after_its_last_progress() {
+    let cases: [(Change, &str); 5] = [
+        (|_| {}, "restart"),
+        (ShardState::unlead, "restart"),
+        (|shard| shard.member("a-0").has_taken_part = false, "restart"),
+        (|shard| shard.member("a-0").is_locked_up = true, "restart"),
+        (
+            |shard| {
+                shard.roles.members.remove("a-0");
+                shard.outdate();
+            },
+            "delete",
+        ),
+    ];
+    for (change, remedy) in cases {
+        let action = first_action(change, |second| Work::Measured { step: 1, mark: second.min(25_000) });
+        assert_eq!(action, format!("25060: {remedy} a-0"));
+    }
+}
+
+#[test]
+fn steps_that_lead_nowhere_are_not_awaited_forever() {
+    assert_eq!(first_action(|_| {}, |step| Work::Measured { step, mark: 0 }), "65: restart a-0");
+    assert_eq!(first_action(|_| {}, |step| Work::Measured { step, mark: 1 }), "110: restart a-0");
+    assert_eq!(first_action(|_| {}, |_| Work::Unmeasured), "21660: restart a-0");
+    let flickers = |second| if second % 10 == 0 { Work::Unmeasured } else { Work::Idle };
+    assert_eq!(first_action(|_| {}, flickers), "65: restart a-0");
+}
+
+#[test]
+fn a_standby_may_catch_up_for_days() {
+    let mut passes = Passes::new(shard(), |shard| shard.detach("a-0"));
+    for hour in 0..72 {
+        let member = passes.shard.member("a-0");
+        (member.replayed, member.is_behind) = (format!("{hour:X}/0"), true);
+        assert_eq!(passes.at(hour * 3600).action, None);
+    }
+}
+
+fn unrewindable(failures: &[u64], change: Change) -> Passes {
+    let mut passes = Passes::new(shard(), |shard| {
+        shard.backups.restorable = Some(Ok(()));
+        shard.detach("a-0");
+        change(shard);
+    });
+    for second in failures {
+        passes.memory.note_unrewindable("a-0", Moment(Duration::from_secs(*second)));
+    }
+    passes
+}
+
+#[test]
+fn data_is_restored_in_place_only_beside_a_backup_and_two_copies() {
+    let obstacles: [Change; 5] = [
+        |shard| shard.backups.restorable = None,
+        |shard| shard.backups.is_urgent = true,
+        |shard| shard.member("b-0").in_cohort = false,
+        |shard| shard.member("a-0").streaming = true,
+        ShardState::unlead,
+    ];
+    for obstacle in obstacles {
+        let mut passes = unrewindable(&[0, 50], obstacle);
+        assert!(!passes.during(0..200).contains("restart") && passes.memory.replaceable().is_none());
+
+        let mut passes = unrewindable(&[0, 50], |_| {});
+        assert_eq!(passes.during(0..200), "65: restart a-0, 126: rewind a-0");
+        assert_eq!(passes.memory.replaceable(), Some("a-0"));
+        obstacle(&mut passes.shard);
+        passes.at(200);
+        assert_eq!(passes.memory.replaceable(), None, "the permission ends");
+    }
+    assert_eq!(unrewindable(&[0, 20], |_| {}).during(0..200), "60: rewind a-0", "after one failure");
+}
+
+#[test]
+fn postponed_handovers_lead_to_no_eviction() {
+    let mut passes = Passes::new(shard(), |shard| shard.named("a-1").outdated = Some(Outdated::Template));
+    for minute in 0..9 {
+        assert_eq!(summary(&passes.at(minute * 60)), "hand over to a-0");
+        passes.memory.note_postponed_handover();
+    }
+}

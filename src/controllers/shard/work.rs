@@ -1,0 +1,126 @@
+//! Reads the long steps of instances from their logs. This runs in the background, because the kubelet of a failed primary
+//! must not delay its election.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use k8s_openapi::api::core::v1;
+use kube::Resource;
+use kube::api::{Api, LogParams};
+use multigres_crds::kind::StoredObject;
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::roles::PoolerState;
+use multigres_planner::shard::{Pod, ShardState, Work};
+use multigres_planner::{Moment, Reason};
+use tokio::time::timeout;
+
+use super::Context;
+use crate::controllers::child::topology;
+use crate::events::EventReason;
+use crate::status::work::{self, Step};
+
+/// Shortest time between two readings of a pod.
+const INTERVAL: Duration = Duration::from_secs(3);
+/// Longest wait for a log.
+const BOUND: Duration = Duration::from_secs(5);
+
+/// The last readings, by the uids of the pods.
+pub type Readings = BTreeMap<String, Reading>;
+
+/// What the log of a pod has said.
+#[derive(Default)]
+pub struct Reading {
+    /// Moment at which the last reading ended. None while one runs.
+    at: Option<Moment>,
+    step: Option<Step>,
+    /// True once an Event has said why it cannot be rewound.
+    is_explained: bool,
+}
+
+/// Begins the readings that are due. Returns the reason and the message for the steps that make progress.
+pub fn follow(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<(Reason, String)> {
+    let members = state.pods.iter().filter_map(|pod| Some((pod, state.roles.members.get(&pod.name)?)));
+    let (mut due, mut steps) = (Vec::new(), Vec::new());
+    cx.memory.with(shard, |known| {
+        let mut before = std::mem::take(&mut known.readings);
+        for (pod, member) in members.filter(|(pod, member)| {
+            (pod.running || pod.terminating) && !(pod.serving && member.is_up_to_date())
+        }) {
+            // Most instances follow again before the first reading.
+            let mut reading =
+                before.remove(&pod.uid).unwrap_or(Reading { at: Some(state.now), ..Reading::default() });
+            if reading.at.take_if(|at| state.now.since(*at) >= INTERVAL).is_some() {
+                due.push((pod.clone(), member.clone()));
+            }
+            let step = reading.step.as_ref().filter(|_| known.planner.is_working(&pod.uid, state.now));
+            steps.extend(step.map(|step| step.of_pod(&pod.name)));
+            known.readings.insert(pod.uid.clone(), reading);
+        }
+    });
+    for (pod, member) in due {
+        cx.memory.tasks.spawn(read(shard.clone(), cx.clone(), pod, member));
+    }
+    (!steps.is_empty()).then(|| (Reason::Recovering, steps.join("; ")))
+}
+
+async fn read(shard: MultiShard, cx: Context, pod: Pod, member: PoolerState) {
+    let log = log(&shard, &cx, &pod.name).await;
+    let (step, failure) = (log.as_deref().and_then(Step::read), log.as_deref().and_then(work::unrewindable));
+    let recovers = step.is_none() && member.stopped && refuses_logins(&shard, &cx, &member).await;
+    let news = cx.memory.with(&shard, |known| {
+        let (reading, now) = (known.readings.get_mut(&pod.uid)?, cx.clock.moment());
+        let work = match &step {
+            Some(step) => Work::Measured { step: step.began, mark: step.advanced },
+            None if recovers || (log.is_none() && reading.step.is_some() && !pod.terminating) => {
+                Work::Unmeasured
+            }
+            None => Work::Idle,
+        };
+        known.planner.note_work(&pod.uid, work, now);
+        reading.at = Some(now);
+        if log.is_some() {
+            reading.step = step;
+        }
+        let failure = failure?;
+        if shard.spec.pods.has(Feature::FirstCopy) {
+            known.planner.note_unrewindable(&pod.name, now);
+        }
+        (!std::mem::replace(&mut reading.is_explained, true)).then_some(failure)
+    });
+    if let Some(why) = news {
+        tell_failure(&shard, &cx, &pod.name, why).await;
+    }
+}
+
+async fn refuses_logins(shard: &MultiShard, cx: &Context, member: &PoolerState) -> bool {
+    let Ok(global) = topology::of_shard(shard, cx).await else { return false };
+    global.refuses_logins(&member.id).await
+}
+
+/// Reports that a call for a rewind has failed, unless only the wait has ended, and the instance goes on.
+pub async fn explain_rewind(shard: &MultiShard, cx: &Context, pod: &str, error: String) {
+    let log = log(shard, cx, pod).await.unwrap_or_default();
+    let own = work::error_of_rewind(&log);
+    if own.is_some() || Step::read(&log).is_none() {
+        tell_failure(shard, cx, pod, &own.unwrap_or(error)).await;
+    }
+}
+
+async fn tell_failure(shard: &MultiShard, cx: &Context, pod: &str, why: &str) {
+    let note = format!("Pod {pod} does not follow the primary and could not be rewound: {why}");
+    cx.events.warning(&shard.object_ref(&()), EventReason::RewindFailed, note).await;
+}
+
+/// The newest lines of PostgreSQL's container. Refused clients may add many.
+async fn log(shard: &MultiShard, cx: &Context, pod: &str) -> Option<String> {
+    let recent = LogParams {
+        container: Some("pgctld".to_owned()),
+        since_seconds: Some(20),
+        tail_lines: Some(10_000),
+        limit_bytes: Some(4 << 20),
+        ..LogParams::default()
+    };
+    let api: Api<v1::Pod> = Api::namespaced(cx.client.clone(), shard.namespace_str());
+    timeout(BOUND, api.logs(pod, &recent)).await.ok()?.ok()
+}
