@@ -110,6 +110,8 @@ pub enum Feature {
     CheapChecks,
     /// One script of the ConfigMap starts pgctld and watches PostgreSQL.
     EntryScript,
+    /// A terminating instance may finish its shutdown or rewind.
+    LongGrace,
 }
 
 impl Feature {
@@ -152,7 +154,7 @@ impl Feature {
             | Self::QuickKeepalives
             | Self::AnyUser
             | Self::CheapChecks => REVISION_7,
-            Self::EntryScript => REVISION_8,
+            Self::EntryScript | Self::LongGrace => REVISION_8,
         }
     }
 

@@ -7,22 +7,28 @@ use serde_json::Value;
 
 /// Time after the end of its grace period at which a pod counts as stuck. A working node removes it within seconds.
 const OVERDUE: Duration = Duration::from_mins(5);
+/// The part of a grace period that counts for this. The rest is for steps that report their progress.
+const USUAL_SECONDS: u64 = 60;
 
 /// The node of a pod, and the time at which the pod must leave it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PodPlacement {
     /// The node on which it runs.
     pub node: Option<String>,
-    /// End of its grace period, if it is being deleted.
+    /// End of the usual part of its grace period, if it is being deleted.
     pub ends: Option<Timestamp>,
 }
 
 impl PodPlacement {
     /// Projects a pod as the API server has it.
     pub(super) fn project(pod: &Value) -> Self {
+        let metadata = &pod["metadata"];
+        let ends = metadata["deletionTimestamp"].as_str().and_then(|time| time.parse::<Timestamp>().ok());
+        let reserve =
+            metadata["deletionGracePeriodSeconds"].as_u64().unwrap_or(0).saturating_sub(USUAL_SECONDS);
         Self {
             node: pod["spec"]["nodeName"].as_str().map(str::to_owned),
-            ends: pod["metadata"]["deletionTimestamp"].as_str().and_then(|time| time.parse().ok()),
+            ends: ends.and_then(|ends| ends.checked_sub(Duration::from_secs(reserve)).ok()),
         }
     }
 
@@ -44,6 +50,8 @@ mod tests {
         let pod = json!({ "metadata": { "deletionTimestamp": at }, "spec": { "nodeName": "n" } });
         let placement = PodPlacement::project(&pod);
         assert_eq!((placement.node.as_deref(), placement.ends), (Some("n"), at.parse().ok()));
+        let patient = json!({ "metadata": { "deletionTimestamp": at, "deletionGracePeriodSeconds": 3600 } });
+        assert_eq!(PodPlacement::project(&patient).ends, "2025-12-31T23:01:00Z".parse().ok());
         assert_eq!(PodPlacement::project(&json!({})), PodPlacement::default());
     }
 }

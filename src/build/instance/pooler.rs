@@ -56,6 +56,12 @@ const SHARED_MEMORY_LIMIT: &str = "1Gi";
 /// transactions. Some limit must stay, because nothing else ends those of a gateway that has died.
 const TRANSACTIONS: [&str; 2] =
     ["--connpool-user-reserved-inactivity-timeout=24h", "--connpool-reserved-ratio=0.5"];
+/// Seconds for a terminating instance. It uses more than a minute only while a shutdown or rewind advances.
+const LONG_GRACE: i64 = 3600;
+/// Runs a pooler, and kills it 45 s after its signal. A deadlocked one would use up the grace period.
+const WITH_DEADLINE: &str = r#""$0" "$@" & pooler=$!
+trap 'kill "$pooler"; { sleep 45; kill -KILL "$pooler"; } & wait "$pooler"; exit $?' TERM INT
+wait "$pooler""#;
 
 /// The pods of one pool.
 pub struct Pooler<'a> {
@@ -84,6 +90,9 @@ impl<'a> Pooler<'a> {
         let (pool, settings) = (self.pool, &self.shard.pods);
         let mut template = self.pod().template();
         user_name::add(&mut template, pool, settings);
+        if settings.has(Feature::LongGrace) {
+            template.spec.get_or_insert_default().termination_grace_period_seconds = Some(LONG_GRACE);
+        }
         if is_configured {
             let annotations = template.metadata.get_or_insert_default().annotations.get_or_insert_default();
             annotations.insert(CONFIGURATION_DIGEST.to_owned(), digest(&configuration));
@@ -217,6 +226,12 @@ impl<'a> Pooler<'a> {
             args,
         };
         let mut container = multipooler.container();
+        if self.shard.pods.has(Feature::LongGrace) {
+            container
+                .command
+                .get_or_insert_default()
+                .splice(..0, ["sh", "-c", WITH_DEADLINE].map(str::to_owned));
+        }
         if self.shard.pods.has(Feature::HangProbes) {
             container.liveness_probe = Some(hang::server(POOLER_HTTP));
         }
