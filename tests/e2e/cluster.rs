@@ -416,7 +416,7 @@ impl Seen {
         self.condition(type_).is_some_and(|(is, ..)| is == status)
     }
 
-    fn is_settled(&self) -> bool {
+    pub fn is_settled(&self) -> bool {
         let status = self.cluster.status.as_ref();
         let database = self.database();
         let pods = i32::try_from(self.pods.len()).ok();

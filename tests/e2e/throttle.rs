@@ -1,4 +1,4 @@
-//! Slow storage for pgBackRest.
+//! Slow storage for pgBackRest and PostgreSQL.
 
 use std::process::{Command, Stdio};
 
@@ -10,14 +10,19 @@ use tokio::time::timeout;
 
 use crate::cluster::PATIENCE;
 
-/// Slows down a command of pgBackRest in all pods of a node, until it is dropped.
+/// Slows down a program in all pods of a node, until it is dropped.
 pub struct Throttle(Child);
 
 impl Throttle {
     /// Limits what `backup` or `restore` writes. The command may start later.
     pub fn start(node: &Node, command: &str, bytes_per_second: u32) -> anyhow::Result<Self> {
+        Self::of(node, &format!("{command}:loca[l]"), bytes_per_second)
+    }
+
+    /// Limits the processes with a word that matches a pattern. It needs brackets, so that grep does not find itself.
+    pub fn of(node: &Node, pattern: &str, bytes_per_second: u32) -> anyhow::Result<Self> {
         let mut script = Command::new("bash");
-        script.args(["-c", include_str!("throttle.sh"), "throttle", command, &bytes_per_second.to_string()]);
+        script.args(["-c", include_str!("throttle.sh"), "throttle", pattern, &bytes_per_second.to_string()]);
         let mut entered = tokio::process::Command::from(node.enter(&script)?);
         Ok(Self(entered.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?))
     }
@@ -25,7 +30,8 @@ impl Throttle {
     /// Waits until the command has started its workers.
     pub async fn applies(&mut self) -> anyhow::Result<()> {
         let output = self.0.stdout.as_mut().context("the throttle has no output")?;
-        let read = timeout(PATIENCE, output.read_u8()).await.context("pgBackRest does not begin to copy")?;
+        let read =
+            timeout(PATIENCE, output.read_u8()).await.context("the throttled program does not begin")?;
         read.map(drop).context("the throttle has ended")
     }
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs on a test node, and slows down the workers of pgBackRest's command $1, so that they write about $2 bytes per second.
+# Runs on a test node, and slows down the processes with a word that matches $1, so that they write about $2 bytes per second.
 # Prints a line when it has found new workers. When its input ends, they run freely again.
 set -u
 
@@ -23,9 +23,13 @@ exec 2>/dev/null
 # On a busy node, the workers would finish while this script waits for a core.
 renice -n -20 -p $$ >/dev/null
 while pause 0.05; do
-    # The brackets keep grep from finding itself.
-    mapfile -t workers < <(grep -lsxz "$1:loca[l]" /proc/[0-9]*/cmdline | cut -d / -f 3)
-    [ "${#workers[@]}" != 0 ] || continue
+    workers=()
+    while IFS=/ read -r _ _ pid _; do
+        # A standby that has opened goes on replaying.
+        [[ $1 == postgres* && $(<"/proc/$pid/cwd/postmaster.pid") != *starting* ]] || workers+=("$pid")
+    done < <(grep -lsxz "$1" /proc/[0-9]*/cmdline)
+    for pid in $known; do [[ " ${workers[*]} " == *" $pid "* ]] || kill -s CONT "$pid"; done
+    [ "${#workers[@]}" != 0 ] || { known='' && continue; }
     kill -s STOP "${workers[@]}"
     count
     if [ "${workers[*]}" != "$known" ]; then

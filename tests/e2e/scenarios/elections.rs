@@ -3,7 +3,7 @@
 mod combined;
 mod copies;
 mod deposed;
-mod faults;
+pub mod faults;
 mod superuser;
 
 use std::time::{Duration, Instant};

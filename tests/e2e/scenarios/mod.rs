@@ -46,6 +46,7 @@ mod rollout;
 mod scaling;
 mod shards;
 mod single;
+mod sizes;
 mod sizing;
 mod speed;
 mod stranded;
@@ -86,6 +87,7 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
         password::NAMESPACE,
         rollout::NAMESPACE,
         single::NAMESPACE,
+        sizes::NAMESPACE,
         stranded::NAMESPACE,
     ];
     [two_cells().namespace].into_iter().chain(bringup::NAMESPACES).chain(sizing::NAMESPACES).chain(own)
@@ -158,6 +160,21 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(elections::kept_sessions_leave_a_silent_primary, "The primary's network dies"),
     scenario!(elections::a_deposed_primary_holds_up_no_statement, "Statements wait in a deposed primary"),
     scenario!(elections::a_deadlocked_primary_is_replaced, "A deposed primary has an open transaction"),
+    scenario!(
+        sizes::a_start_needs_nobody,
+        "A standby starts beside a silent primary and a hanging repository"
+    ),
+    scenario!(sizes::a_slow_start_is_not_interrupted, "A standby needs long to start"),
+    scenario!(sizes::a_slow_rewind_is_not_interrupted, "A former primary needs long for its rewind"),
+    scenario!(sizes::a_rewind_gets_removed_wal_from_the_archive, "The primary fails long after a checkpoint"),
+    scenario!(sizes::unrewindable_data_is_restored_in_place, "No rewind works"),
+    scenario!(sizes::a_recovery_that_stands_still_is_repaired, "A recovery stands still"),
+    scenario!(
+        sizes::a_slow_checkpoint_postpones_a_switchover_but_no_drain,
+        "The primary's checkpoint is slow"
+    ),
+    soak!(sizes::switchovers_on_busy_cores_are_measured, "Switchovers on busy cores"),
+    soak!(sizes::a_large_busy_database_heals, "A large, busy database on slow storage"),
     soak!(elections::combined_faults_lose_no_write, "Random faults are combined"),
     scenario!(elections::an_updated_cluster_gets_the_superuser, "A cluster is updated to revision 7"),
     scenario!(clients::clients_reach_postgresql_directly, "Direct access, and long transactions"),

@@ -38,6 +38,7 @@ fn draw(random: &mut StdRng) -> Vec<Step> {
     let mut steps = vec![Step::HangRepository, Step::Stall(standbys[0]), Step::Lag(standbys[1])];
     steps.retain(|_| random.random_bool(0.4));
     steps.push(Step::Writes);
+    let calm = steps.len();
 
     standbys.shuffle(random);
     let hands_over = random.random_bool(0.3);
@@ -76,6 +77,7 @@ fn draw(random: &mut StdRng) -> Vec<Step> {
         steps.push(Step::Unpause);
     }
     steps.push(Step::Writes);
+    steps.splice(calm..calm, random.random_bool(0.5).then_some(Step::Load));
     steps
 }
 

@@ -49,6 +49,13 @@ const STANDBY_NAME: &str =
     "select substring(current_setting('primary_conninfo') from 'application_name=''?([^ '']+)')";
 const ORCHESTRATORS: &str = "multigres.com/component in (multiorch, unitorch)";
 
+/// Statements that fill the table `bulk` anew, with rows of a kilobyte.
+pub fn bulk(rows: u32) -> String {
+    format!(
+        "drop table if exists bulk; create table bulk as select repeat(md5(i::text), 30) from generate_series(1, {rows}) i"
+    )
+}
+
 /// An instance, by its role at the start of a trial.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Voter {
@@ -85,6 +92,8 @@ pub enum Step {
     Unpause,
     /// Requests a switchover, and does not wait for it.
     HandOver(Voter),
+    /// The primary begins to load about 130 MB.
+    Load,
     /// Waits for a hundred acknowledged writes.
     Writes,
     Wait(Duration),
@@ -181,6 +190,10 @@ impl<'a> Trial<'a> {
             Step::Pause => pause(cluster).await,
             Step::Unpause => set_paused(cluster, "null").await,
             Step::HandOver(to) => request(cluster, self.pod(Voter::Primary), self.pod(to)).await,
+            Step::Load => {
+                let in_background = r#"exec >/dev/null 2>&1; sql "$1" & sleep 2"#;
+                self.shell(Voter::Primary, in_background, &bulk(120_000)).await.map(drop)
+            }
             Step::Writes => cluster.advance(100).await,
             Step::Wait(time) => {
                 sleep(time).await;
@@ -240,7 +253,7 @@ impl<'a> Trial<'a> {
     }
 
     /// Stops the processes in some rows of a view. Fails if there is none.
-    async fn stop(&self, voter: Voter, rows: &str) -> anyhow::Result<()> {
+    pub async fn stop(&self, voter: Voter, rows: &str) -> anyhow::Result<()> {
         self.shell(voter, r#"kill -s STOP $(sql "select pid from $1")"#, rows).await.map(drop)
     }
 
