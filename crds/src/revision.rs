@@ -112,6 +112,8 @@ pub enum Feature {
     EntryScript,
     /// A terminating instance may finish its shutdown or rewind.
     LongGrace,
+    /// Several segments of WAL are archived and fetched at once.
+    ParallelWal,
 }
 
 impl Feature {
@@ -154,7 +156,7 @@ impl Feature {
             | Self::QuickKeepalives
             | Self::AnyUser
             | Self::CheapChecks => REVISION_7,
-            Self::EntryScript | Self::LongGrace => REVISION_8,
+            Self::EntryScript | Self::LongGrace | Self::ParallelWal => REVISION_8,
         }
     }
 

@@ -122,6 +122,7 @@ fn container(
     let mut mounts = vec![volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH)];
     mounts.extend(repository.volume(volume).map(|(_, mount)| mount));
     let settings = [recovery::restore_command(CONFIGURATION_PATH)].into_iter();
+    let settings = settings.chain(recovery::wal_processes(&work.shard.spec.pods, work.pool));
     Container {
         args: Some([part.to_owned()].into_iter().chain(options).collect()),
         env: Some(settings.chain(repository.settings(&work.shard.spec)).collect()),

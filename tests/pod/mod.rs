@@ -54,3 +54,8 @@ fn the_entry_script_watches_postgresql_and_passes_on_changed_secrets() {
 fn long_steps_report_their_progress_and_need_nobody() {
     check("steps.yaml");
 }
+
+#[test]
+fn wal_moves_in_parallel_and_only_complete_transfers_count() {
+    check("archive.yaml");
+}

@@ -174,6 +174,7 @@ impl<'a> Pooler<'a> {
             volume_mounts: Some(mounts),
             ..container("pgctld", &self.pool.postgres.image, &self.pool.postgres.resources)
         };
+        container.env.get_or_insert_default().extend(recovery::wal_processes(&self.shard.pods, self.pool));
         if self.shard.pods.has(Feature::PoolerRole) {
             container = pooler_role::in_pgctld(container, CONFIGURATION_PATH);
         }

@@ -1,6 +1,9 @@
 //! Recovery of WAL from the archive when an instance is created from a backup.
 
 use k8s_openapi::api::core::v1::EnvVar;
+use multigres_crds::quantity::Quantity;
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::{PodSettings, ShardPool};
 
 use crate::build::container::env;
 
@@ -22,6 +25,16 @@ pub fn with_archive_timeout(restore_command: EnvVar) -> EnvVar {
     // pgBackRest separates settings by colons.
     let value = restore_command.value.map(|settings| settings + ":archive_timeout=5min");
     EnvVar { value, ..restore_command }
+}
+
+/// Tells the scripts how many segments they may move at once. The processes count toward the memory limit of PostgreSQL.
+pub fn wal_processes(pods: &PodSettings, pool: &ShardPool) -> Option<EnvVar> {
+    const MOST: i128 = 8;
+    /// 256Mi, in billionths.
+    const MEMORY_FOR_EACH: i128 = 1_000_000_000 << 28;
+    let limit = pool.postgres.resources.limits.get("memory").and_then(Quantity::value);
+    let count = limit.map_or(MOST, |limit| MOST.min(limit.0 / MEMORY_FOR_EACH));
+    (pods.has(Feature::ParallelWal) && count > 1).then(|| env("WAL_PROCESSES", &count.to_string()))
 }
 
 #[cfg(test)]

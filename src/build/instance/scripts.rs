@@ -10,6 +10,8 @@ pub const FILES: &[(&str, &str)] = &[
     (RESTORE_WAL_FILE, RESTORE_WAL),
     (ENTRY, include_str!("../../pod/live/instance.sh")),
     ("refresh.sh", include_str!("../../pod/live/refresh.sh")),
+    ("archive_wal.sh", include_str!("../../pod/live/archive_wal.sh")),
+    ("prefetch.sh", include_str!("../../pod/live/prefetch.sh")),
 ];
 
 /// A `$0` with which a script finds the library, and no `single.sh`.

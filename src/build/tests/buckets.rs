@@ -93,3 +93,23 @@ fn each_writer_of_backups_gets_a_compression_that_is_not_the_default() {
         }
     }
 }
+
+#[test]
+fn the_processes_that_move_wal_fit_the_memory() {
+    for (revision, limits, expected) in [
+        (7, json!({}), None),
+        (8, json!({}), Some("8")),
+        (8, json!({"memory": "200Mi"}), None),
+        (8, json!({"memory": "512Mi"}), Some("2")),
+        (8, json!({"memory": "1Ti"}), Some("8")),
+    ] {
+        let mut shard = shard(revision, false);
+        for pool in &mut shard.spec.pools {
+            pool.postgres.resources = from_value(json!({"limits": limits})).unwrap();
+        }
+        let [instance, job] = instance_and_restore(&shard);
+        for (pod, name) in [(&instance, "pgctld"), (&job, "data")] {
+            assert_eq!(env(container(pod, name), "WAL_PROCESSES"), expected, "{name}: {limits}");
+        }
+    }
+}

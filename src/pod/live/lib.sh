@@ -27,6 +27,7 @@ OF_NEW_SHARD=$VOLUME/of-a-new-shard
 AWAITED_BACKUP=$VOLUME/awaited-a-backup
 ARCHIVE_PATIENCE=$VOLUME/archive-patience
 ARCHIVE_TIMEOUT=$VOLUME/archive-timeout
+PREFETCHED=$VOLUME/prefetched
 HAS_POOLER_ROLE=$PGDATA/has_pooler_role
 SINGLE=$PGDATA/multigres/single
 
@@ -94,6 +95,14 @@ timeline_of() {
 start_of() {
     set -- "${1#????????}"
     bytes_of "${1%????????}/${1#????????}000000"
+}
+
+# Sets $next to the name of the segment after $1. False if $1 is no segment.
+find_next() {
+    [ "${#1}" = 24 ] || return 1
+    set -- "${1%????????????????}" "${1#????????}"
+    set -- "$1" $((0x${2%????????} * 256 + 0x${2#????????} + 1))
+    next=$(printf %s%08X%08X "$1" $(($2 / 256)) $(($2 % 256)))
 }
 
 # Prints the byte at which the history $2 leaves timeline $1, if it does.

@@ -154,6 +154,9 @@ if [ "$1" = start ]; then
         set -- "$@" -o "-c restart_after_crash=off"
     fi
 
+    push="pgbackrest --stanza=multigres --config=$BACKUP_SETTINGS archive-push"
+    [ -z "${WAL_PROCESSES:-}" ] || set -- "$@" -o "-c 'archive_command=sh $directory/archive_wal.sh %p $push'"
+
     if [ -n "${POSTGRESQL_LOG:-}" ]; then
         # The last option counts. pgctld names a file in the data, which would be part of each backup.
         set -- "$@" -l "$POSTGRESQL_LOG"

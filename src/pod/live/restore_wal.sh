@@ -98,7 +98,7 @@ fetch() {
     seconds=$(time_limit "$1") code=0
     # After a failure, the repository is left alone for a round of PostgreSQL's attempts.
     [ "$seconds" = 0 ] || ! is_newer "$ARCHIVE_TIMEOUT" 7 || leave_out "$1" "the repository has just failed"
-    timeout --foreground -s KILL "$seconds" \
+    timeout --foreground -s KILL "$seconds" ${WAL_PROCESSES:+sh "${0%/*}/prefetch.sh"} \
         pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-get "$1" "$2" || code=$?
     case $seconds/$code/$1 in
     0/*) ;;
