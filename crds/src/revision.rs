@@ -114,6 +114,8 @@ pub enum Feature {
     LongGrace,
     /// Several segments of WAL are archived and fetched at once.
     ParallelWal,
+    /// PostgreSQL uses huge pages only if its pods ask for them.
+    RequestedHugePages,
 }
 
 impl Feature {
@@ -156,7 +158,7 @@ impl Feature {
             | Self::QuickKeepalives
             | Self::AnyUser
             | Self::CheapChecks => REVISION_7,
-            Self::EntryScript | Self::LongGrace | Self::ParallelWal => REVISION_8,
+            Self::EntryScript | Self::LongGrace | Self::ParallelWal | Self::RequestedHugePages => REVISION_8,
         }
     }
 

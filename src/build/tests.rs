@@ -196,3 +196,19 @@ fn golden_secrets() {
     ];
     insta::assert_snapshot!("secrets", yaml(&secrets));
 }
+
+#[test]
+fn huge_pages_are_off_unless_requested() {
+    for (revision, limit, expected) in
+        [(7, "memory", None), (8, "memory", Some("'off'")), (8, "hugepages-2Mi", Some("'try'"))]
+    {
+        let mut shard = multigres_crds::resolve::shards(&sample()).next().unwrap().spec;
+        shard.pods.workload_revision = Some(revision);
+        for pool in &mut shard.pools {
+            pool.postgres.resources =
+                serde_json::from_value(serde_json::json!({"limits": {limit: "1Gi"}})).unwrap();
+        }
+        let file = instance::parameters::read_at_start(&shard);
+        assert_eq!(file.lines().find_map(|line| line.strip_prefix("huge_pages = ")), expected);
+    }
+}

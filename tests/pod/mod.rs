@@ -59,3 +59,8 @@ fn long_steps_report_their_progress_and_need_nobody() {
 fn wal_moves_in_parallel_and_only_complete_transfers_count() {
     check("archive.yaml");
 }
+
+#[test]
+fn initdb_uses_no_huge_pages() {
+    check("initdb.yaml");
+}

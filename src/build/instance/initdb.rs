@@ -10,6 +10,8 @@ use crate::build::volume::{DATA, POOLER_DIR};
 
 /// Name of the init container. `observe/instance.rs` reads its message.
 pub const CHECK_INITDB: &str = "check-initdb";
+/// The line of `live/initdb.sh`, for a container without the ConfigMap.
+const NO_HUGE_PAGES: &str = "case $(initdb --help) in *--set*) set -- \"$@\" --set=huge_pages=off ;; esac\n";
 
 /// The flag of pgctld, which splits its value at white space.
 pub fn flag(shard: &MultiShardSpec) -> Option<String> {
@@ -22,7 +24,8 @@ pub fn flag(shard: &MultiShardSpec) -> Option<String> {
 
 /// The init container that tries the user's settings. A pooler would only repeat its attempt without end.
 pub fn check(shard: &MultiShardSpec, pool: &ShardPool) -> Option<Container> {
-    let script = [default_locale(&shard.pods), include_str!("../../pod/frozen/initdb.sh")].concat();
+    let pages = if shard.pods.has(Feature::RequestedHugePages) { NO_HUGE_PAGES } else { "" };
+    let script = [default_locale(&shard.pods), pages, include_str!("../../pod/frozen/initdb.sh")].concat();
     Some(Container {
         command: Some(["sh", "-c", script.as_str(), "sh"].map(str::to_owned).into()),
         args: Some(arguments(shard.initdb.as_deref()?)),

@@ -47,17 +47,24 @@ pub fn files(shard: &MultiShardSpec) -> Vec<(&'static str, String)> {
     files.push((PG_REWIND.0, PG_REWIND.1.to_owned()));
     files.push(("work.sh", include_str!("../../pod/live/work.sh").to_owned()));
     files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
+    if shard.pods.has(Feature::Watchdog) {
+        files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
+    }
+    if shard.pods.has(Feature::RequestedHugePages) {
+        files.push(("initdb", include_str!("../../pod/live/initdb.sh").to_owned()));
+    }
     if shard.pods.has(Feature::CheapChecks) {
         files.push((checks::FILE.0, checks::FILE.1.to_owned()));
     }
     files
 }
 
-/// The parameters of a shard, and those that elections and direct clients make necessary.
+/// The parameters of a shard, and those that nodes, elections and direct clients make necessary.
 fn with_those_of_operator(shard: &MultiShardSpec) -> StringMap {
     let mut parameters = shard.parameters.clone();
     let defaults = KEEPALIVES.into_iter().filter(|_| shard.is_direct());
     let defaults = defaults.chain(shard.pods.has(Feature::FallbackElections).then_some(STATUS_INTERVAL));
+    let defaults = defaults.chain(huge_pages(shard));
     for (name, value) in defaults.filter(|(name, _)| find(&shard.parameters, name).is_none()) {
         parameters.insert(name.to_owned(), value.to_owned());
     }
@@ -67,6 +74,14 @@ fn with_those_of_operator(shard: &MultiShardSpec) -> StringMap {
         parameters.insert("superuser_reserved_connections".to_owned(), reserved.to_string());
     }
     parameters
+}
+
+/// A server dies of a bus error if it finds huge pages that its container may not use.
+fn huge_pages(shard: &MultiShardSpec) -> Option<(&'static str, &'static str)> {
+    let mut limits = shard.pools.iter().map(|pool| &pool.postgres.resources.limits);
+    let are_requested = limits.all(|limits| limits.iter().any(|(name, _)| name.starts_with("hugepages-")));
+    let value = if are_requested { "try" } else { "off" };
+    shard.pods.has(Feature::RequestedHugePages).then_some(("huge_pages", value))
 }
 
 fn included(parameters: &StringMap) -> [(&'static str, String); 2] {
