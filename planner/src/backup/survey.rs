@@ -93,7 +93,8 @@ impl Survey {
         if let Some(lost) = missing().find(|file| !self.queued.contains(*file) && !self.kept.contains(*file))
         {
             Chain::Broken(lost)
-        } else if rest.all(|file| self.queued.contains(file) && !is_archived(&file)) {
+        } else if rest.all(|file| self.queued.contains(file)) {
+            // Parallel pushes end in any order, but a file stays queued until those before it are archived.
             Chain::Whole
         } else {
             Chain::Mendable

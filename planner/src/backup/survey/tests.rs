@@ -141,6 +141,12 @@ fn files_that_the_primary_has_are_not_lost() {
 }
 
 #[test]
+fn a_push_that_overtakes_another_leaves_no_gap() {
+    let queued = set([segment(1, 255), segment(1, 256)]);
+    assert_eq!(Survey { queued, ..after("bWw").survey }.chain(), Chain::Whole);
+}
+
+#[test]
 fn names_are_those_of_postgresql() {
     for (name, file) in
         [("0000000A00000001000000FF", segment(10, 511)), ("0000001B.history", WalFile::history(27))]
