@@ -4,6 +4,7 @@
 //! projection has only what decisions need, and stores short strings inline. Everything else is reduced to a digest,
 //! which shows if the object has changed since it was last compared in full.
 
+mod autoscalers;
 mod classes;
 mod cluster_index;
 mod instance;

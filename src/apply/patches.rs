@@ -91,6 +91,12 @@ impl Applier {
         .await
     }
 
+    /// Sets or removes annotations of a pod.
+    pub async fn annotate_pod(&self, key: &ObjectKey, annotations: Value) -> Result<(), ApplyError> {
+        let patch = json!({ "metadata": { "annotations": annotations } });
+        self.route(&ApiResource::erase::<Pod>(&()), key, patch).await
+    }
+
     async fn route(&self, resource: &ApiResource, key: &ObjectKey, patch: Value) -> Result<(), ApplyError> {
         match self.merge(&self.api(resource, &key.namespace), key, "route", patch).await {
             Err(ApplyError::Api { source, .. }) if is_gone(&source) => Ok(()),

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use k8s_openapi::jiff::Timestamp;
 use serde_json::Value;
 
+use super::autoscalers::Autoscalers;
 use super::placement::PodPlacement;
 use crate::build::{CHECK_INITDB, ROOT_FLAG, renewed};
 
@@ -55,6 +56,8 @@ pub struct Instance {
     pub is_copying: bool,
     /// The check that keeps the pod from starting.
     pub failed_check: Option<FailedCheck>,
+    /// What it asks of autoscalers.
+    pub autoscalers: Autoscalers,
 }
 
 /// The failure of one of the operator's init containers.
@@ -104,6 +107,7 @@ impl Instance {
             images,
             edited: edited(pod),
             root: root(pod),
+            autoscalers: Autoscalers::project(&pod["metadata"]["annotations"]),
             password_version: pod["metadata"]["annotations"][renewed::PASSWORD].as_str().map(str::to_owned),
         }
     }

@@ -29,7 +29,9 @@ use self::report::{announce, report};
 use self::schedules::follow;
 use self::tasks::{Order, TaskContext};
 use super::Context;
+use crate::api_error;
 use crate::controllers::child::topology;
+use crate::observe::ObjectKey;
 use crate::status::ConditionState;
 use crate::status::backups::BACKED_UP;
 use crate::topology::{Access, Expiry, PoolerId, Roles};
@@ -70,6 +72,7 @@ pub async fn keep_up(
     decision: &Decision,
 ) -> BackupReport {
     repository::survey(shard, cx, state).await;
+    hold_off_autoscalers(shard, cx, state).await;
     let before = shard.status.as_ref().and_then(|status| status.backup.as_ref());
     let mut next = before.and_then(|backup| backup.next_scheduled.as_ref()).map(|next| next.0);
     // Runs that are due while the cluster is paused are made up afterwards.
@@ -85,6 +88,23 @@ pub async fn keep_up(
     let report = report(shard, cx, &state.backups.requests, next);
     announce(shard, cx, &report.condition).await;
     report
+}
+
+/// Keeps autoscalers from the pod of a running backup and from its primary. Without either, it would begin again.
+async fn hold_off_autoscalers(shard: &MultiShard, cx: &Context, state: &ShardState) {
+    let source = state.backups.requests.iter().find_map(|request| request.part.as_ref()?.pooler.as_ref());
+    // The primary may be unknown for a moment.
+    let (primary, _) = cx.memory.backups.known(shard, |known| known.repository.occasion.primary.clone());
+    for pod in &state.pods {
+        let must_stay = source.is_some_and(|source| pod.name == *source || pod.name == primary);
+        let key = ObjectKey::new("Pod", shard.namespace_str(), &pod.name);
+        let patch = cx.objects.get(&key).and_then(|seen| seen.instance?.autoscalers.patch(must_stay));
+        if let Some(patch) = patch
+            && let Err(error) = cx.applier.annotate_pod(&key, patch).await
+        {
+            tracing::warn!(pod = pod.name, "{}", api_error::chain(&error));
+        }
+    }
 }
 
 /// Starts a step for a MultigresBackup, unless the owner of the prefix must be checked first.
