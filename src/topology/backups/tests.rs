@@ -19,6 +19,7 @@ echo 'echo "P00   WARN: configuration file contains invalid option"' >>bin/pgbac
 echo "$FAULT" >>"bin/$PROGRAM"
 echo 'echo Database system identifier: 7' >>bin/pg_controldata
 echo 'case $* in *info) cat info ;; *.manifest) echo . ;; *json*) cat files ;; *) echo 000000010000000000000002 ;; esac' >>bin/pgbackrest
+echo '{"17-1":{},"0000000100000000":{},"000000010000000000000002":{"size":1}}' >wal
 echo '{".":{"type":"path"},"backup.manifest":{"size":9,"time":1},"bundle/1":{"size":1,"time":1},"bundle/2":{"size":3,"time":1}}' >files
 chmod +x bin/*
 PATH=$PWD/bin:$PATH PGDATA=.
@@ -125,4 +126,20 @@ fn a_backup_is_repeated_only_for_the_first_checkpoint_of_a_primary() {
             (errors.is_empty(), errors)
         );
     }
+}
+
+fn passes(test: &str, script: &str) {
+    let directory = tempfile::tempdir().unwrap();
+    let output = Command::new("bash")
+        .args(["-c", test])
+        .env("SCRIPT", [include_str!("../../pod/live/backups/prelude.sh"), script].concat())
+        .current_dir(&directory)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+}
+
+#[test]
+fn an_incremental_backup_reads_only_its_own_files_again() {
+    passes(include_str!("new_files.sh"), include_str!("../../pod/live/backups/backup.sh"));
 }

@@ -19,7 +19,7 @@ supervise() {
 
 if [[ $verb == start || $id != "$(cat id 2>/dev/null)" ]]; then
     ! is_running || kill -KILL -- "-$pid"
-    rm -f ./*
+    rm -rf ./*
 fi
 touch polled
 if [[ $verb == start ]]; then
