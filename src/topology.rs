@@ -46,7 +46,7 @@ pub(crate) mod testing;
 mod votes;
 
 pub use access::{Access, Client};
-pub use backups::{Archiver, BackupOrder, Backups, Run, SurveyOrder};
+pub use backups::{Archiver, BackupOrder, Backups, Coverage, Recheck, Run, SurveyOrder};
 pub use client::{Mode, Topology};
 pub use consensus::{Consensus, POSTPONED};
 pub use credentials::{ClientCredentials, ComponentTls};

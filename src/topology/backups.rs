@@ -19,6 +19,7 @@ use multigres_planner::backup::wal::WalFile;
 use multigres_planner::backup::{Expiry, StoredBackup};
 use multigres_planner::roles::PoolerId;
 
+pub use self::listing::Coverage;
 use self::listing::Listing;
 pub use self::task::Run;
 use self::task::{Task, cause};
@@ -73,6 +74,20 @@ pub struct SurveyOrder {
     pub mends: bool,
     /// The commits that the last survey has found.
     pub commits: BTreeMap<WalFile, Timestamp>,
+    /// What is listed although the primary remembers it.
+    pub recheck: Recheck,
+}
+
+/// The part of a large repository that a survey lists again.
+#[derive(Clone, Copy, Debug, Default)]
+pub enum Recheck {
+    /// Some backups and some WAL, in turn.
+    #[default]
+    InTurn,
+    /// Also all full backups, and those that build on the last one.
+    Expiry,
+    /// Also the WAL since the newest backup.
+    Restore,
 }
 
 /// The state of a primary's archiver.
@@ -166,13 +181,23 @@ fn backup_task(pooler: &Pooler) -> Task<'_> {
 
 impl Access {
     /// Compares the repository of a shard with the WAL of its primary.
-    pub async fn survey(&self, shard: &MultiShardSpec, order: &SurveyOrder) -> Result<Survey, Error> {
+    pub async fn survey(
+        &self,
+        shard: &MultiShardSpec,
+        order: &SurveyOrder,
+    ) -> Result<(Survey, Coverage), Error> {
         let primary = &self.pooler(&order.primary).await?;
         let task = Task { pooler: primary, name: "survey" };
         let current = sql::execute(primary, CURRENT_SEGMENT.to_owned(), BOUND).await?.unwrap_or_default();
         let current = WalFile::parse(&current).ok_or_else(|| task.error("the primary names no segment"))?;
         let history = WalFile::history(current.timeline).to_string();
-        let result = task.finish(include_str!("../pod/live/backups/survey.sh"), &[history]).await?;
+        let purpose = match order.recheck {
+            Recheck::InTurn => "",
+            Recheck::Expiry => "expiry",
+            Recheck::Restore => "restore",
+        };
+        let arguments = [history, purpose.to_owned()];
+        let result = task.finish(include_str!("../pod/live/backups/survey.sh"), &arguments).await?;
         let (Ok(output) | Err(output)) = &result;
         let listing = Listing(output);
         let mut survey =
@@ -199,7 +224,7 @@ impl Access {
             }
             survey.commits.extend(commit.map(|commit| (last, commit)));
         }
-        Ok(survey)
+        Ok((survey, listing.coverage()))
     }
 
     /// Expires backups, and WAL that no remaining backup needs. On the primary, pgBackRest's lock keeps backups out.

@@ -49,7 +49,10 @@ pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) -> Backups {
     let backups = cx.memory.backups.known(shard, |known| Backups {
         task: known.task(),
         from_standbys: shard.spec.is_backed_up_by_standbys(),
-        restorable: known.repository.restorable(now).filter(|_| !is_moving(shard)),
+        restorable: known
+            .repository
+            .restorable(now)
+            .filter(|result| !is_moving(shard) && (result.is_err() || known.coverage.proves_restore)),
         backlog: known.archive.backlog(now),
         is_urgent: known.repository.found.as_ref().is_some_and(|found| found.needs_backup()),
         is_moving: is_moving(shard),
@@ -162,7 +165,7 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
         && let Some(task) = cx.memory.backups.begin(shard, &[primary], false)
     {
         cx.memory.backups.known(shard, |known| known.repository.note_expiry(&expiry));
-        task.run(cx.fence.clone(), context.expire(pooler(roles, primary), expiry));
+        task.run(cx.fence.clone(), context.expire(pooler(roles, primary), expiry, found));
     }
 }
 

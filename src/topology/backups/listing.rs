@@ -12,6 +12,15 @@ use serde_json::Value;
 
 use super::task::cause;
 
+/// How much of a repository a survey has seen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Coverage {
+    /// True if WAL before the newest backup is left to the next survey. Its times are not offered until then.
+    pub is_partial: bool,
+    /// True if it has listed all that a new instance reads, and remembered none of it.
+    pub proves_restore: bool,
+}
+
 /// Lines whose first word says what they describe.
 #[derive(Clone, Copy)]
 pub struct Listing<'a>(pub &'a str);
@@ -35,6 +44,12 @@ impl<'a> Listing<'a> {
             space: self.pairs("space", bytes, bytes).next().map(|(free, archive)| Space { free, archive }),
             ..Survey::default()
         }
+    }
+
+    /// How much the script has listed.
+    pub fn coverage(self) -> Coverage {
+        let has = |word: &str| self.values("coverage").any(|value| value == word);
+        Coverage { is_partial: has("partial"), proves_restore: has("restore") }
     }
 
     /// True if the listed repository is that of a spec.

@@ -18,7 +18,7 @@ printf '#!/bin/sh\n' | tee bin/pgbackrest bin/pg_controldata >"bin/$PROGRAM"
 echo 'echo "P00   WARN: configuration file contains invalid option"' >>bin/pgbackrest
 echo "$FAULT" >>"bin/$PROGRAM"
 echo 'echo Database system identifier: 7' >>bin/pg_controldata
-echo 'case $* in *info) cat info ;; *.manifest) echo . ;; *json*) cat files ;; *) echo 000000010000000000000002 ;; esac' >>bin/pgbackrest
+echo 'case $* in *info) cat info ;; *.manifest) echo . ;; *archive*) cat wal ;; *) cat files ;; esac' >>bin/pgbackrest
 echo '{"17-1":{},"0000000100000000":{},"000000010000000000000002":{"size":1}}' >wal
 echo '{".":{"type":"path"},"backup.manifest":{"size":9,"time":1},"bundle/1":{"size":1,"time":1},"bundle/2":{"size":3,"time":1}}' >files
 chmod +x bin/*
@@ -142,4 +142,9 @@ fn passes(test: &str, script: &str) {
 #[test]
 fn an_incremental_backup_reads_only_its_own_files_again() {
     passes(include_str!("new_files.sh"), include_str!("../../pod/live/backups/backup.sh"));
+}
+
+#[test]
+fn a_large_repository_is_listed_in_turns_and_forgotten_when_it_changes() {
+    passes(include_str!("large_repository.sh"), include_str!("../../pod/live/backups/survey.sh"));
 }

@@ -18,6 +18,7 @@ use crate::election::Fence;
 use crate::memory::{Gathered, Memories, PerObject};
 use crate::metrics::ShardGauges;
 use crate::observe::{Change, ObjectKey};
+use crate::topology::Coverage;
 
 /// Number of times that a backup is taken again after a failure that may pass.
 const REPEATS: usize = 2;
@@ -39,6 +40,8 @@ pub struct KnownBackups {
     wait: Option<BackupWait>,
     /// The surveys of the repository.
     pub repository: Repository,
+    /// How much the last one has seen.
+    pub coverage: Coverage,
     /// Time since which restores in other namespaces have delayed the retention.
     pub far_readers: Option<Timestamp>,
     /// Time of the last failure.

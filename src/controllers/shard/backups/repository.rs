@@ -8,7 +8,7 @@ use tokio::time::timeout;
 
 use super::{access, pooler};
 use crate::controllers::shard::Context;
-use crate::topology::{Roles, SurveyOrder};
+use crate::topology::{Recheck, Roles, SurveyOrder};
 
 /// Notes the circumstances that outdate a survey.
 pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) {
@@ -30,7 +30,8 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
     let begun = cx.memory.backups.known(shard, |known| {
         // An expiry would look like a gap, and a backup closes one only after its verification.
         let is_free = known.task().is_none_or(|task| task != BackupTask::Other && !state.backups.is_urgent);
-        let running = is_free.then(|| known.repository.begin(is_awaited, state.now))??;
+        let hurries = is_awaited || known.coverage.is_partial;
+        let running = is_free.then(|| known.repository.begin(hurries, state.now))??;
         Some((running, known.repository.occasion.clone(), known.repository.found.clone()))
     });
     let Some((running, occasion, before)) = begun else { return };
@@ -40,6 +41,7 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
         grows: occasion.grows,
         mends: !state.is_paused && state.foreign.is_none(),
         commits: before.map(|before| before.survey.commits.clone()).unwrap_or_default(),
+        recheck: if is_awaited { Recheck::Restore } else { Recheck::InTurn },
     };
     let (cx, shard, reference) = (cx.clone(), shard.clone(), ObjectRef::from_obj(shard));
     tokio::spawn(async move {
@@ -48,9 +50,12 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
             () = cx.fence.clone().closed() => return,
         };
         match survey {
-            Ok(Ok(survey)) => {
+            Ok(Ok((survey, coverage))) => {
                 let found = Found::new(survey, occasion, cx.clock.moment());
-                cx.memory.backups.known(&shard, |known| known.repository.end(found));
+                cx.memory.backups.known(&shard, |known| {
+                    known.repository.end(found);
+                    known.coverage = coverage;
+                });
                 drop(running);
                 cx.stores.shards.waker.wake(reference);
             }

@@ -14,15 +14,19 @@ use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, ShardBackup, Truth};
 use multigres_planner::backup::limit::is_overdue;
 use multigres_planner::backup::part::{self, Attempt, ShardId};
 use multigres_planner::times::LOOK_INTERVALS;
-use tokio::time::sleep;
+use multigres_planner::upkeep::repository::{Found, OUTDATED};
+use tokio::time::{sleep, timeout};
 
+use super::readers::has_reader;
 use super::{pooler, records};
 use crate::api_error;
 use crate::controllers::runtime::intervals::POLL_INTERVAL;
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::status::progress;
-use crate::topology::{Access, BackupOrder, Expiry, PoolerId, Roles, Run, StoredBackup};
+use crate::topology::{
+    Access, BackupOrder, Expiry, PoolerId, Recheck, Roles, Run, StoredBackup, SurveyOrder,
+};
 
 /// Shortest and longest time between two writes of the progress. It grows with the duration of the backup.
 const PROGRESS_INTERVALS: (Duration, Duration) = (Duration::from_secs(4), Duration::from_mins(1));
@@ -242,8 +246,20 @@ impl TaskContext {
             && parts.any(|part| self.key.is_of(part) && !part::has_ended(part))
     }
 
-    /// Lets the primary expire backups.
-    pub async fn expire(self, primary: PoolerId, expiry: Expiry) {
+    /// Lets the primary expire backups, if they are still as they were found. That survey may only have remembered them.
+    pub async fn expire(self, primary: PoolerId, expiry: Expiry, found: Arc<Found>) {
+        let order = SurveyOrder {
+            primary: primary.clone(),
+            grows: true,
+            mends: false,
+            commits: found.survey.commits.clone(),
+            recheck: Recheck::Expiry,
+        };
+        let again = timeout(OUTDATED, self.global.survey(&self.shard.spec, &order)).await;
+        let is_same = matches!(again, Ok(Ok((survey, _))) if survey.backups == found.survey.backups);
+        if !is_same || has_reader(&self.shard, &self.cx) {
+            return tracing::info!(shard = self.shard.name_any(), "the retention waits for another survey");
+        }
         let expired = self.global.expire_backups(&primary, &expiry).await;
         let failed = expired.is_err().then(|| self.cx.clock.moment());
         self.cx.memory.backups.known(&self.shard, |known| known.repository.expiry_failed = failed);
