@@ -141,10 +141,16 @@ fn passes(test: &str, script: &str) {
 
 #[test]
 fn an_incremental_backup_reads_only_its_own_files_again() {
-    passes(include_str!("new_files.sh"), include_str!("../../pod/live/backups/backup.sh"));
+    passes(
+        include_str!("../../../tests/pod/backups/new_files.sh"),
+        include_str!("../../pod/live/backups/backup.sh"),
+    );
 }
 
 #[test]
 fn a_large_repository_is_listed_in_turns_and_forgotten_when_it_changes() {
-    passes(include_str!("large_repository.sh"), include_str!("../../pod/live/backups/survey.sh"));
+    passes(
+        include_str!("../../../tests/pod/backups/large_repository.sh"),
+        include_str!("../../pod/live/backups/survey.sh"),
+    );
 }
