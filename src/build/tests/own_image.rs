@@ -43,9 +43,7 @@ fn pgctld_is_installed_into_images_without_it() {
         let pgctld = container(&pod, "pgctld");
         let start = pgctld.command.as_deref().unwrap();
         assert_eq!(start[..2], RUN);
-        assert_eq!(start.last().unwrap(), "/multigres/bin/pgctld");
-        // The watchdog has the programs on its path, and renews the certificate of pgBackRest's server.
-        assert!(start.iter().any(|word| word.contains("/multigres/lib/pgbackrest server ")), "{start:?}");
+        assert_eq!(start[2..], ["sh", "/etc/pgctld/instance", "/multigres/bin/pgctld"]);
         for name in ["install-pgctld", "check-image", "copy-data", "pgctld"] {
             let container = container(&pod, name);
             assert_eq!(mount_path(container, "multigres"), Some("/multigres"), "{name}");
