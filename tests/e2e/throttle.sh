@@ -16,7 +16,7 @@ pause() {
     [ $? -gt 128 ] || exit 0
 }
 
-workers=() known='' before=0 since=0 ran=0
+workers=() known='' bytes=0 before=0 since=0 ran=0
 trap 'kill -s CONT "${workers[@]}"' EXIT
 # A worker may end at any time.
 exec 2>/dev/null
@@ -31,11 +31,14 @@ while pause 0.05; do
     for pid in $known; do [[ " ${workers[*]} " == *" $pid "* ]] || kill -s CONT "$pid"; done
     [ "${#workers[@]}" != 0 ] || { known='' && continue; }
     kill -s STOP "${workers[@]}"
+    last=$bytes
     count
-    if [ "${workers[*]}" != "$known" ]; then
-        known=${workers[*]} before=$bytes since=$SECONDS ran=$SECONDS
-        echo "$known"
+    # The short-lived children of a server have its name.
+    if [ -z "$known" ] || ((bytes < last)); then
+        before=$bytes since=$SECONDS ran=$SECONDS
+        echo "${workers[*]}"
     fi
+    known=${workers[*]}
     # pgBackRest gives up a connection that is silent for a minute.
     if ((bytes - before < $2 * (SECONDS - since + 1) || SECONDS - ran >= 30)); then
         ran=$SECONDS
