@@ -78,8 +78,13 @@ impl Found {
         let ends = backups.iter().filter(|one| one.complete && one.is_full()).map(|full| full.ended);
         abandoned(&backups, jobs, &failed, since)
             .or_else(|| expiry(&backups, failed, counted(retention, ends, now)))
-            // The newest backup may be of an abandoned timeline, and must not displace the one that restores.
-            .filter(|_| self.chain != Chain::NoBackup)
+            // The newest backup may be of an abandoned timeline or lack its WAL, and must not displace the one that restores.
+            .filter(|_| match self.chain {
+                Chain::Broken(lost) => {
+                    lost.segment.zip(backups.last()).is_none_or(|(lost, newest)| lost > newest.stop.segment())
+                }
+                chain => chain != Chain::NoBackup,
+            })
     }
 
     /// True if only a new backup makes the newest commits restorable.
@@ -226,6 +231,7 @@ impl Repository {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::backup::wal::WalFile;
 
     fn minute(minute: u64) -> Moment {
         Moment(Duration::from_mins(minute))
@@ -279,6 +285,19 @@ mod tests {
         assert_eq!(repository.found.as_ref().unwrap().chain, Chain::Whole);
         repository.end(Found::new(survey, repository.occasion.clone(), minute(0)));
         assert!(repository.restorable(minute(0)).unwrap().unwrap_err().contains("lacks files"));
+    }
+
+    #[test]
+    fn a_backup_without_its_wal_displaces_no_other() {
+        let full = |id: &str| StoredBackup { id: id.to_owned(), complete: true, ..StoredBackup::default() };
+        let survey = Survey { backups: vec![full("1F"), full("2F")], ..Survey::default() };
+        let mut found = Arc::unwrap_or_clone(Found::new(survey, Occasion::default(), minute(0)));
+        for (lost, expires) in [(0, false), (1, true)] {
+            found.chain = Chain::Broken(WalFile { timeline: 0, segment: Some(lost) });
+            let retention = BackupRetention { full: Some(1), ..BackupRetention::default() };
+            let now = Timestamp::UNIX_EPOCH;
+            assert_eq!(found.surplus(BTreeSet::new, BTreeSet::new, now, retention, now).is_some(), expires);
+        }
     }
 
     #[test]

@@ -256,7 +256,9 @@ impl TaskContext {
             recheck: Recheck::Expiry,
         };
         let again = timeout(OUTDATED, self.global.survey(&self.shard.spec, &order)).await;
-        let is_same = matches!(again, Ok(Ok((survey, _))) if survey.backups == found.survey.backups);
+        let is_same = again.ok().and_then(Result::ok).is_some_and(|(survey, _)| {
+            survey.backups == found.survey.backups && survey.chain() == found.chain
+        });
         if !is_same || has_reader(&self.shard, &self.cx) {
             return tracing::info!(shard = self.shard.name_any(), "the retention waits for another survey");
         }
