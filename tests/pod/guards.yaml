@@ -94,18 +94,18 @@
 
 - name: a single instance refuses a volume that lacks an archived segment
   setup: &single |
-    install single.sh single.sh; stub uname 'echo pod'; stub pgbackrest 'echo "$ARCHIVE"'
+    install single.sh single.sh; stub uname 'echo pod'; stub pgbackrest 'echo "$ARCHIVE" | tr / " "'
     export POD=pod POOLER=id ARCHIVE=
     echo id >multigres/single; segment 1 3
     copied() { rm multigres/single; echo 'START TIMELINE: 1' >backup_label; }
-  danger: ARCHIVE=17-1/0/000000010000000000000009-$(printf %040d 0).zst
+  danger: ARCHIVE=17-1/0000000100000000/000000010000000000000009-$(printf %040d 0).zst
   call: single.sh check
   has_acted: *succeeded
   excused: &outage
     pgbackrest: Otherwise, an outage of the repository would stop each single instance that restarts.
 - name: a single instance refuses a volume whose segment differs from the archived one
   setup: *single
-  danger: ARCHIVE=17-1/0/000000010000000000000003-$(printf %040d 0).zst
+  danger: ARCHIVE=17-1/0000000100000000/000000010000000000000003-$(printf %040d 0).zst
   call: single.sh check
   has_acted: *succeeded
   excused: *outage

@@ -10,9 +10,29 @@ refuse() {
     exit 1
 }
 
-archived() {
+list() {
     pgbackrest --stanza=multigres --config="${PGBACKREST_CONFIG:-$BACKUP_SETTINGS}" \
-        --io-timeout=10 --recurse repo-ls archive/multigres
+        --io-timeout=10 --sort=desc repo-ls "archive/multigres$1"
+}
+
+# Prints the history files, and the files of the newest directory with a segment. An interrupted push may leave one without.
+archived() {
+    versions=$(list '') || return
+    for version in $versions; do
+        case $version in [0-9][0-9]-*) names=$(list "/$version") || return ;; *) continue ;; esac
+        found=
+        for name in $names; do
+            case $found$name in
+            *.history) echo "/$name" ;;
+            0???????????????)
+                files=$(list "/$version/$name") || return
+                for file in $files; do
+                    case $file in *.tmp) ;; "$name"????????-*) found=yes && echo "/$file" ;; esac
+                done
+                ;;
+            esac
+        done
+    done
 }
 
 # True if a copy of a backup may lack commits. The instance has archived a new timeline before it accepted the first one.

@@ -11,7 +11,7 @@ use crate::build::instance::scripts::beside_library;
 const PRELUDE: &str = r#"POD=pod-0 POOLER=a_b-0 DATABASE=app HAD_BACKUP='' PGDATA=./data archive=''
 mkdir -p data/multigres data/pg_wal/archive_status
 uname() { echo pod-0; }
-pgbackrest() { echo "17-1/00000009.history $archive"; }
+pgbackrest() { echo "17-1/00000009.history $archive" | tr / ' '; }
 pg_ctl() { echo "$1"; }
 pg_isready() { :; }
 exec 8>lock 9>lock
@@ -20,7 +20,7 @@ psql() { echo rule; }
 copy() { echo 'START TIMELINE: 9' >data/backup_label; touch data/standby.signal; }
 served() { echo a_b-0 >data/multigres/single; }
 wal() { echo "$2" >"data/pg_wal/0000000A000000000000000$1"; }
-pushed() { archive=17-1/0/0000000A000000000000000$1-$(echo "$2" | sha1sum | cut -c -40).zst; }
+pushed() { archive=17-1/0000000A00000000/0000000A000000000000000$1-$(echo "$2" | sha1sum | cut -c -40).zst; }
 "#;
 
 fn run(verb: &str, state: &str) -> (Output, TempDir) {
