@@ -12,9 +12,9 @@ label() {
 
 copy() {
     # The archive of a busy primary can be minutes behind at the end. A copy of its WAL in the backup would be made one
-    # segment at a time, and could fill the volume of a restore.
+    # segment at a time, and could fill the volume of a restore. The first checkpoint is one query, which would get 30 minutes.
     pgbackrest --log-level-console=detail --archive-timeout=600 --exclude=postgresql.log --exclude=log/ \
-        --no-archive-copy --annotation=job_id="$job" "$@" backup >log
+        --db-timeout=21600 --protocol-timeout=21660 --no-archive-copy --annotation=job_id="$job" "$@" backup >log
 }
 
 # True if file $2 of backup $1 consists of the parts in the file parts/$3: their offsets, sizes and checksums.
