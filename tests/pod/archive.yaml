@@ -81,3 +81,10 @@
     pushed() { at=$(printf %08X 1 "$1"); mkdir -p "archive/multigres/17-1/$at"; touch "archive/multigres/17-1/$at/$at$(printf %08d-%040d 0 0).$2"; }
   script: pushed 0 zst; pushed 1 zst; pushed 2 zst.pgbackrest.tmp; POD=pod sh "$LIVE/single.sh" check | cut -d , -f 1; cat calls
   prints: the volume was rolled back multigres 17-1 0000000100000002 0000000100000001
+- name: the replay of a Job prints a line only if it has advanced
+  setup: |
+    eval "$(sed -n '/^is_recovered/,/^}/p' "$LIVE/../jobs/restore.sh")"; SERVER_LOG=log
+    start() { :; }; pg_ctl() { :; }; say() { echo "$1"; }; sql() { [ "$round" -lt 250 ] || echo f; }
+    sleep() { case $round in 1 | 130) echo "LOG:  restored log file \"$round\" from archive" >>log ;; esac; }
+  script: is_recovered; echo $?
+  prints: replays 1 replays 130 0

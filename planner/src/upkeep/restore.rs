@@ -7,7 +7,7 @@ use super::JobRun;
 /// Time for which the Job of a successful restore is kept because of its log. It is then deleted, because its pod
 /// keeps the temporary volume, which is as large as that of an instance.
 const LOG_KEPT: SignedDuration = SignedDuration::from_hours(24);
-/// Longest time for which the retention waits for a Job. Its pod may never start, or nobody may correct a failed
+/// Longest time for which the retention waits for a silent Job. Its pod may never start, or nobody may correct a failed
 /// restore, and the archive would grow until its volume is full.
 const JOB_TIMEOUT: SignedDuration = SignedDuration::from_hours(24);
 /// Longest time for which it waits for other namespaces, which could keep the backups forever.

@@ -159,6 +159,7 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
     if may_expire
         && !is_moving(shard)
         && let Some(expiry) = surplus(shard, cx, &found)
+        && !has_reader(shard, cx).await
         && !mark::check(shard, cx, roles, true).await
         && mark::is_confirmed(shard, cx)
         && let Some(context) = task_context(shard, cx).await
@@ -169,7 +170,7 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
     }
 }
 
-/// The backups that should be removed, if there are any and no Job reads them.
+/// The backups that should be removed, if there are any.
 fn surplus(shard: &MultiShard, cx: &Context, found: &Found) -> Option<Expiry> {
     let since = shard.creation_timestamp()?.0;
     let key = key(shard);
@@ -181,8 +182,7 @@ fn surplus(shard: &MultiShard, cx: &Context, found: &Found) -> Option<Expiry> {
         let failed = parts.filter(|part| key.is_of(part) && part.error.is_some());
         failed.map(|part| part.job_id.clone()).collect()
     };
-    let surplus = found.surplus(jobs, failed, since, shard.spec.backup.retention(), cx.clock.now().0);
-    surplus.filter(|_| !has_reader(shard, cx))
+    found.surplus(jobs, failed, since, shard.spec.backup.retention(), cx.clock.now().0)
 }
 
 /// The id of the pooler of a pod.

@@ -69,12 +69,18 @@ stop() {
     runs=
 }
 
-# Waits until the recovery has finished. Fails if PostgreSQL exits first.
+# Waits until the recovery has finished. Fails if PostgreSQL exits first. The retention of the source waits while this
+# prints progress.
 is_recovered() {
     start -c archive_mode=off || return 1
+    round=0 told=''
     until [ "$(sql template1 --command='SELECT pg_catalog.pg_is_in_recovery()' 2>/dev/null)" = f ]; do
         pg_ctl status --pgdata="$PGDATA" >/dev/null || return 1
         sleep 1
+        [ $(((round += 1) % 60)) = 0 ] || continue
+        segment=$(tail -n 1000 "$SERVER_LOG" | sed -n 's/.*restored log file "\(.*\)".*/\1/p' | tail -n 1)
+        [ "${segment:=$told}" = "$told" ] || say "replays $segment"
+        told=$segment
     done
 }
 

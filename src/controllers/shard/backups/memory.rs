@@ -7,6 +7,7 @@ use kube::ResourceExt;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus};
+use multigres_planner::Moment;
 use multigres_planner::shard::{BackupTask, BackupWait};
 use multigres_planner::upkeep::archive::Archive;
 use multigres_planner::upkeep::repository::Repository;
@@ -44,6 +45,8 @@ pub struct KnownBackups {
     pub coverage: Coverage,
     /// Time since which restores in other namespaces have delayed the retention.
     pub far_readers: Option<Timestamp>,
+    /// Moment at which a Job that has read the backups for over a day was seen to advance.
+    pub slow_reader: Option<Moment>,
     /// Time of the last failure.
     pub failed: Option<Timestamp>,
     /// The last job that was repeated, and how often this happened.

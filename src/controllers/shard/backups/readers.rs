@@ -1,32 +1,79 @@
 //! Finds out if a Job reads the backups of a shard: a restore of another database, or the shard's own drill. The
 //! retention waits for it, because it might remove the backup that the Job reads.
 
+use std::time::Duration;
+
+use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
+use kube::api::{Api, LogParams};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, RestoreRepository};
 use multigres_planner::upkeep::restore::{awaits, may_read};
+use tokio::time::timeout;
 
-use crate::controllers::shard::Context;
 use crate::controllers::shard::restore::source_names;
+use crate::controllers::shard::{Context, job_message};
 use crate::observe::ObjectKey;
 
+/// Seconds without output after which an overdue Job counts as stuck.
+const SILENCE: i64 = 3600;
+/// Time for which the retention rests after it has found that such a Job advances.
+const INTERVAL: Duration = Duration::from_mins(5);
+/// Longest wait for a log. A kubelet that is down must not delay the shard.
+const BOUND: Duration = Duration::from_secs(2);
+
 /// True while a Job reads the backups of a shard, or a restore has failed and may be tried again.
-pub fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
-    let job = |of: &MultiShard, name: String| {
-        let job = cx.objects.get(&ObjectKey::new("Job", of.namespace_str(), &name))?;
-        Some(job.job.as_deref().copied().unwrap_or_default())
+pub async fn has_reader(shard: &MultiShard, cx: &Context) -> bool {
+    let (now, moment) = (cx.clock.now().0, cx.clock.moment());
+    if cx.memory.backups.known(shard, |known| !moment.is_due(known.slow_reader, INTERVAL)) {
+        return true;
+    }
+    let (own, shards) = (shard.namespace_str(), cx.stores.shards.state());
+    let mut jobs = vec![(own, shard.spec.names().drill(), "drill")];
+    for other in shards.iter().filter(|other| is_restored_from(other, shard)) {
+        jobs.push((other.namespace_str(), other.spec.names().restore(), "data"));
+    }
+    let (mut readers, mut is_slow) = (Vec::new(), false);
+    for (namespace, name, container) in jobs {
+        let Some(job) = cx.objects.get(&ObjectKey::new("Job", namespace, &name)) else { continue };
+        let job = job.job.as_deref().copied().unwrap_or_default();
+        if may_read(job, now) && (job.ended.is_none() || container != "drill") {
+            readers.push(namespace);
+        } else if job.ended.is_none() && advances(cx, namespace, &name, container).await {
+            readers.push(namespace);
+            is_slow = true;
+        }
+    }
+    cx.memory.backups.known(shard, |known| {
+        let waits = awaits(own, &readers, &mut known.far_readers, now);
+        known.slow_reader = (waits && is_slow).then_some(moment);
+        waits
+    })
+}
+
+/// True if the container of a Job runs, unless it is known to be silent. It prints the progress of its copy and its replay.
+async fn advances(cx: &Context, namespace: &str, job: &str, container: &str) -> bool {
+    let pods = job_message::pods(cx, namespace, job).await;
+    let Some(pod) = pods.first().filter(|pod| is_running(pod, container)) else { return false };
+    let recent = LogParams {
+        container: Some(container.to_owned()),
+        since_seconds: Some(SILENCE),
+        tail_lines: Some(1),
+        ..LogParams::default()
     };
-    let now = cx.clock.now().0;
-    let restores = |other: &MultiShard| {
-        job(other, other.spec.names().restore())
-            .is_some_and(|job| may_read(job, now) || (is_copying(other) && job.ended.is_none()))
-    };
-    let shards = cx.stores.shards.state();
-    let readers = shards.iter().filter(|other| is_restored_from(other, shard) && restores(other));
-    let readers: Vec<&str> = readers.map(|reader| reader.namespace_str()).collect();
-    let namespace = shard.namespace_str();
-    cx.memory.backups.known(shard, |known| awaits(namespace, &readers, &mut known.far_readers, now))
-        || job(shard, shard.spec.names().drill()).is_some_and(|job| job.ended.is_none() && may_read(job, now))
+    let api: Api<Pod> = Api::namespaced(cx.client.clone(), namespace);
+    let log = timeout(BOUND, api.logs(&pod.name_any(), &recent)).await;
+    !matches!(log, Ok(Ok(log)) if log.is_empty())
+}
+
+fn is_running(pod: &Pod, container: &str) -> bool {
+    let Some(status) = &pod.status else { return false };
+    let mut all =
+        [&status.container_statuses, &status.init_container_statuses].into_iter().flatten().flatten();
+    pod.metadata.deletion_timestamp.is_none()
+        && all.any(|one| {
+            one.name == container && one.state.as_ref().is_some_and(|state| state.running.is_some())
+        })
 }
 
 /// True if a pod of the shard has lately reported progress in copying a backup.

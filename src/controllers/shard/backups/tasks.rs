@@ -259,7 +259,7 @@ impl TaskContext {
         let is_same = again.ok().and_then(Result::ok).is_some_and(|(survey, _)| {
             survey.backups == found.survey.backups && survey.chain() == found.chain
         });
-        if !is_same || has_reader(&self.shard, &self.cx) {
+        if !is_same || has_reader(&self.shard, &self.cx).await {
             return tracing::info!(shard = self.shard.name_any(), "the retention waits for another survey");
         }
         let expired = self.global.expire_backups(&primary, &expiry).await;
