@@ -47,9 +47,6 @@ pub fn files(shard: &MultiShardSpec) -> Vec<(&'static str, String)> {
     files.push((PG_REWIND.0, PG_REWIND.1.to_owned()));
     files.push(("work.sh", include_str!("../../pod/live/work.sh").to_owned()));
     files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
-    if shard.pods.has(Feature::Watchdog) {
-        files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
-    }
     if shard.pods.has(Feature::RequestedHugePages) {
         files.push(("initdb", include_str!("../../pod/live/initdb.sh").to_owned()));
     }
