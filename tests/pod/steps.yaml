@@ -52,3 +52,16 @@
   setup: *diverged
   script: rewind 'exec sleep 100' --dry-run
   prints: "0"
+- name: rewound data that has never started may be replaced
+  setup: *diverged
+  script: |
+    stub pg_rewind false; rewind '' --dry-run; echo 'BACKUP METHOD: pg_rewind' >backup_label; rewind '' --dry-run
+  prints: 1 1 unrewindable
+
+- name: a recovery is followed before its server has a state, and a late start withdraws the verdict on a rewind
+  setup: install work.sh work.sh; stub sleep 'exec /bin/sleep 0.01'; ln -s /bin/sleep postgres
+  script: |
+    ./postgres 60 & echo $! >postmaster.pid; echo 'BACKUP METHOD: pg_rewind' >backup_label
+    sh "$ROOT/etc/work.sh" recovery >../output & await test -e ../unrewindable; echo ready >>postmaster.pid; wait $!
+    cut -d ' ' -f 2 ../output | sort -u; ls ../unrewindable
+  prints: ended recovery unrewindable

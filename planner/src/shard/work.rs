@@ -8,6 +8,7 @@ use crate::roles::PoolerState;
 use crate::times::{LOST_AFTER, UNMEASURED};
 
 /// Number of steps after which a pod that still does not follow goes in circles, as with a recovery that always crashes.
+/// A further one counts only once it gets further than all before.
 const STEPS: u32 = 10;
 
 /// What is known about the step of an instance.
@@ -16,7 +17,7 @@ const STEPS: u32 = 10;
 pub enum Work {
     /// A step reports its progress.
     Measured {
-        /// A number that is higher for each later step.
+        /// A number that is higher for each later step. Zero for the first copy, whose marks have another unit.
         step: i64,
         /// A number that grows with each progress, from zero.
         mark: i64,
@@ -35,6 +36,7 @@ pub(super) struct Steps(BTreeMap<String, Course>);
 struct Course {
     /// The last step that has made progress, and its mark.
     reached: (i64, i64),
+    highest_mark: i64,
     steps: u32,
     advanced: Option<Moment>,
     unmeasured_since: Option<Moment>,
@@ -49,17 +51,22 @@ impl Steps {
             Work::Measured { step, mark } if mark > 0 && (step, mark) > course.reached => {
                 course.steps += u32::from(step > course.reached.0);
                 course.reached = (step, mark);
-                true
+                let is_further = mark > course.highest_mark;
+                if step > 0 {
+course.highest_mark = course.highest_mark.max(mark);
+}
+                is_further || course.steps <= STEPS
             }
             // One sighting may be that of a start that fails at once.
             Work::Unmeasured => {
                 course.unmeasured_since = unmeasured.or(Some(now));
-                unmeasured.is_some_and(|since| now.since(since) < UNMEASURED)
+                course.steps += u32::from(unmeasured.is_none());
+                course.steps <= STEPS && unmeasured.is_some_and(|since| now.since(since) < UNMEASURED)
             }
             _ => false,
         };
         course.is_running = work != Work::Idle;
-        if advances && course.steps <= STEPS {
+        if advances {
             course.advanced = Some(now);
         }
     }

@@ -164,7 +164,7 @@ open_log() {
 
 # Reports the progress of the step $1 in the background. See `work.sh`.
 report() {
-    [ ! -e "${0%/*}/work.sh" ] || exec sh "${0%/*}/work.sh" "$1" 3>&- 9>&- &
+    [ ! -e "${0%/*}/work.sh" ] || CALLER=$$ exec sh "${0%/*}/work.sh" "$1" 3>&- 9>&- &
 }
 
 # Waits for the end of the step $1, and fails once that has stood still for $2 seconds.

@@ -104,7 +104,7 @@ keep_clients_out() {
 # pgctld gives a shutdown 30 s, and a pooler asks for an immediate one after 10 s. A crash recovery would follow.
 if [ "$1" = stop ] && has_postmaster; then
     case " $* " in
-    *' -m immediate '*) ! outlast shutdown 3 || exit 0 ;;
+    *' -m immediate '*) ! outlast shutdown 4 || exit 0 ;;
     *)
         report shutdown
         pg_ctl "$@" || outlast shutdown 10

@@ -162,8 +162,10 @@ if [ "${1-}" = --source-server ] && [ "$major" -lt 16 ]; then
 fi
 if [ -n "$is_dry" ]; then
     # These words are all that the pooler looks for. Its caller may wait for only a minute.
-    try_until 'servers diverged at' "$@"
-    exit
+    try_until 'servers diverged at' "$@" && exit
+    # The last rewind has kept the diverged WAL.
+    if is_rewound && is_restoring; then give_up_rewinding 'PostgreSQL does not start on the rewound data' >&3; fi
+    exit 1
 fi
 # pg_rewind reads the WAL since the last common checkpoint, which later checkpoints may have removed.
 if has_line "$PGDATA/postgresql.auto.conf" "^restore_command = '[^']"; then set -- "$@" --restore-target-wal; fi
@@ -191,6 +193,11 @@ if has_line "$PGDATA/postgresql.auto.conf" "^restore_command = '[^']"; then set 
         rm "$PARTLY_REWOUND"
         sync "$VOLUME"
     fi
+    # Without `-R`, the instance streams only after its start. That needs the newest WAL of the source, and so the archive.
+    case "$code $* $output" in
+    *' -R '*) ;;
+    '0 --source-server '*'rewinding from'*) psql -Xwq -d "$2" -c 'select pg_catalog.pg_switch_wal()' >/dev/null 2>&1 || : ;;
+    esac
     printf '%s\n' "$output"
     exit "$code"
 ) &

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Follows the step $1 to its end: a recovery, rewind, checkpoint or shutdown. With $2, it fails once the step has stood still for
-# that many seconds.
+# that many seconds. A checkpoint ends with the process $CALLER.
 #
 # PostgreSQL answers no query meanwhile, so the operator reads these lines in the log of the container:
 #   multigres: STEP BEGAN SECOND BYTES TOTAL   SECOND is that of the last progress. The sizes are 0 if unknown.
@@ -15,8 +15,13 @@ LEAST=16384
 is_running() {
     case $step in
     rewind) has_process pg_rewind ;;
-    checkpoint) [ -e "/proc/$PPID" ] ;;
-    *) has_postmaster && [ "${server:=$postmaster}" = "$postmaster" ] && { [ "$step" = shutdown ] || server_is starting; } ;;
+    checkpoint) [ -e "/proc/$CALLER" ] ;;
+    shutdown) has_postmaster && [ "${server:=$postmaster}" = "$postmaster" ] ;;
+    recovery)
+        # A server needs some time until it has written its file, and more until that has its state.
+        has_postmaster || return $((${server:-0} || second >= 10))
+        [ "${server:=$postmaster}" = "$postmaster" ] && ! server_is ready && ! server_is stopping
+        ;;
     esac
 }
 
@@ -77,7 +82,7 @@ second=0 advanced=0 reached=0 queued=0 moved=0 wakes=0
 while sleep 1 && is_running; do
     second=$((second + 1)) place=$reached/$queued moved_before=$moved wakes_before=$wakes
     measure
-    [ "$second" != 1 ] || continue
+    [ "$second" != 1 ] && [ "$step/${server:-}" != recovery/ ] || continue
     if [ "$place" != "$reached/$queued" ] || [ $((moved - moved_before >= LEAST || (wakes_before && wakes > wakes_before))) = 1 ]; then
         advanced=$second
     fi
@@ -86,8 +91,9 @@ while sleep 1 && is_running; do
     [ -z "$patience" ] || [ "$still" -lt "$patience" ] || exit 1
     [ $((second % (still < 10 ? 2 : 10))) = 0 ] || continue
     echo "multigres: $step ${began:=$(date +%s)} $advanced $(sizes)"
-    if [ "$step" = recovery ] && [ "$still" -ge 30 ] && (is_rewound && is_restoring); then
-        give_up_rewinding 'the rewound data does not get the WAL that it needs to start'
-    fi
+    [ "$step" = recovery ] && (is_rewound && is_restoring) || continue
+    is_after_rewind=yes
+    [ "$still" -lt 30 ] || give_up_rewinding 'the rewound data does not get the WAL that it needs to start'
 done
 [ -z "${began:-}" ] || echo "multigres: ended $began"
+[ -z "${is_after_rewind:-}" ] || ! server_is ready || rm -f "$UNREWINDABLE"

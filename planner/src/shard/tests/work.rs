@@ -42,6 +42,10 @@ fn steps_that_lead_nowhere_are_not_awaited_forever() {
     assert_eq!(first_action(|_| {}, |step| Work::Measured { step, mark: 0 }), "65: restart a-0");
     assert_eq!(first_action(|_| {}, |step| Work::Measured { step, mark: 1 }), "110: restart a-0");
     assert_eq!(first_action(|_| {}, |_| Work::Unmeasured), "21660: restart a-0");
+    let crashes = |second| if second % 15 == 0 { Work::Idle } else { Work::Unmeasured };
+    assert_eq!(first_action(|_| {}, crashes), "205: restart a-0");
+    let succeeds = |second: i64| Work::Measured { step: second.min(70), mark: (second - 70).max(1) };
+    assert_eq!(first_action(|_| {}, succeeds), "", "the last attempt gets further");
     let flickers = |second| if second % 10 == 0 { Work::Unmeasured } else { Work::Idle };
     assert_eq!(first_action(|_| {}, flickers), "65: restart a-0");
 }
