@@ -39,6 +39,13 @@
   setup: *standby
   script: mv pg_wal/*3 pg_wal/000000010000000000000004; ask 4
   prints: archive
+- name: a member that has just got the history of its primary streams at once, and later also uses the archive
+  setup: *standby
+  script: |
+    echo '"revokedBelowTerm": 2' >../consensus_term.json; echo "primary_conninfo = 'host=a'" >postgresql.auto.conf
+    echo ready >postmaster.pid; touch -d @100 pg_wal/00000002.history; stub postgres :; stub psql 'echo "7|1|0/9000000|"'
+    stub date 'echo 101'; ask 4; stub date 'echo 105'; ask 4
+  prints: own archive
 
 - name: a failed rewind keeps the diverged WAL once, and archives what is before the fork
   setup: &diverged |

@@ -24,11 +24,8 @@ PGDATA=$PWD
 # A standby asks again. Any other recovery takes a code below 126 for the end of the archive.
 [ ! -f recovery.signal ] || CODE_OF_UNKNOWN=255
 
-# Prints the newest history file of this instance.
-own_history() {
-    for newest in pg_wal/????????.history; do :; done
-    [ ! -f "$newest" ] || cat "$newest"
-}
+# The newest history file of this instance.
+for newest in pg_wal/????????.history; do :; done
 
 ask_primary() {
     PGCONNECT_TIMEOUT=5 psql -XwAt -d "$primary replication=true" -c "$1"
@@ -59,6 +56,10 @@ has_promised() {
     return 1
 }
 
+is_consistent() {
+    server_is ready || ! is_restoring
+}
+
 # True if a setting has a value. The last of its lines counts.
 is_set() {
     setting=
@@ -85,7 +86,7 @@ is_newer() {
 
 # Prints the seconds that the repository gets for the file $1, or 0 for no limit.
 time_limit() {
-    if [ -f recovery.signal ] || { ! server_is ready && is_restoring; }; then
+    if [ -f recovery.signal ] || ! is_consistent; then
         echo 0
     elif [ "${1%.history}" = "$1" ] && [ -s "$ARCHIVE_PATIENCE" ] && is_newer "$ARCHIVE_PATIENCE" 30; then
         cat "$ARCHIVE_PATIENCE"
@@ -167,28 +168,30 @@ if [ -f backup_label ] && ! is_rewound; then
     sync "$COPIED"
 fi
 
-[ "${#1}" != 24 ] || ! prefers_own "$1" || exit 1
-
 is_member=
-if has_promised && ! is_restoring; then is_member=yes; fi
+if has_promised && is_consistent; then is_member=yes; fi
 
 case $1 in
 *.history)
     if [ -n "$is_member" ] || is_rewound; then
+        [ ! -e "pg_wal/$1" ] || exit 1
         is_about_to_lead || leave_out "$1" "a member of the cohort follows its primary only"
         fetch "$1" "$2"
         # PostgreSQL keeps no history of a timeline that it skips. But standbys ask for each, and cannot stream without it.
-        [ -e "pg_wal/$1" ] || { cp "$2" "$2.kept" && sync "$2.kept" && mv "$2.kept" "pg_wal/$1"; } || :
+        { cp "$2" "$2.kept" && sync "$2.kept" && mv "$2.kept" "pg_wal/$1"; } || :
         exit
     fi
     ;;
 # Segments are named by timeline, and by both halves of their number.
 ????????????????????????)
+    [ -z "$is_member" ] || is_set primary_conninfo || leave_out "$1" "a member of the cohort has no primary to follow yet"
+    ! prefers_own "$1" || exit 1
     if [ -n "$is_member" ]; then
-        is_set primary_conninfo || leave_out "$1" "a member of the cohort has no primary to follow yet"
+        # The commits of a new primary wait until this instance streams again.
+        if server_is ready && is_newer "$newest" 5; then leave_out "$1" "the primary has just sent its history"; fi
         history=$(primary_history) || leave_out "$1" "the primary does not answer"
     else
-        history=$(own_history) || unknown 'its history'
+        history=$([ ! -f "$newest" ] || cat "$newest") || unknown 'its history'
     fi
     left=$(left_at "$(timeline_of "$1")" "$history")
     if [ -n "$left" ]; then
