@@ -195,7 +195,7 @@ fn namespaced_rules() -> Vec<Value> {
         // of the standbys.
         rule("", &["pods"], &["list", "watch", "patch", "delete"]),
         rule("", &["pods/eviction"], &["create"]),
-        // Read the progress of pods that copy a backup.
+        // Read the progress of pods that copy a backup, recover or are rewound.
         rule("", &["pods/log"], &["get"]),
         // Read why Kubernetes cannot create a pod, or provide its volume.
         rule("", &["events"], &["list"]),
