@@ -1,6 +1,6 @@
 - name: a step is awaited while it moves data, and no longer once it stands still
   setup: &rewinding |
-    install work.sh work.sh; stub date 'echo 7'; mkfifo ../pipe
+    install work.sh work.sh; stub date 'echo $((7 + $(wc -l <"$ROOT/seconds")))'; mkfifo ../pipe
     ln -s /bin/cat ../pg_rewind; ../pg_rewind ../pipe >/dev/null & exec 4>../pipe
     # The pipe holds less than this, so the process has read some when the pause ends.
     stub sleep 'echo >>"$ROOT/seconds"; [ "$(wc -l <"$ROOT/seconds")" -gt 8 ] || head -c 200000 /dev/zero >&4; /bin/sleep 0.05'

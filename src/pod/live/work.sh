@@ -77,7 +77,7 @@ sizes() {
     esac || echo 0 0
 }
 
-second=0 advanced=0 reached=0 queued=0 moved=0 wakes=0
+second=0 advanced=0 told=0 elapsed=0 reached=0 queued=0 moved=0 wakes=0
 [ "$step" != shutdown ] || is_running || exit 0
 while sleep 1 && is_running; do
     second=$((second + 1)) place=$reached/$queued moved_before=$moved wakes_before=$wakes
@@ -90,7 +90,11 @@ while sleep 1 && is_running; do
     still=$((second - advanced))
     [ -z "$patience" ] || [ "$still" -lt "$patience" ] || exit 1
     [ $((second % (still < 10 ? 2 : 10))) = 0 ] || continue
-    echo "multigres: $step ${began:=$(date +%s)} $advanced $(sizes)"
+    # On busy cores, a round takes more than a second.
+    now=$(date +%s) || continue
+    : "${began:=$((now - second))}"
+    [ "$advanced" = "$told" ] || told=$advanced elapsed=$((now - began))
+    echo "multigres: $step $began $elapsed $(sizes)"
     [ "$step" = recovery ] && (is_rewound && is_restoring) || continue
     is_after_rewind=yes
     [ "$still" -lt 30 ] || give_up_rewinding 'the rewound data does not get the WAL that it needs to start'
