@@ -8,11 +8,11 @@ pub const CASES: &[Case] = &[
     ("C24", |c| c["spec"]["workloadRevision"] = json!(7), &[]),
     (
         "C24",
-        |c| c["spec"]["workloadRevision"] = json!(8),
+        |c| c["spec"]["workloadRevision"] = json!(9),
         &[(
             "Invalid",
             "spec.workloadRevision",
-            "this operator does not know revision 8: set 1 to 7, or upgrade the operator first",
+            "this operator does not know revision 9: set 1 to 8, or upgrade the operator first",
         )],
     ),
     (

@@ -44,7 +44,7 @@ pub const CREATED: &[Case] = &[
     (
         "C24",
         ADMIN,
-        |c| c["spec"]["pods"] = json!({"workloadRevision": 8}),
+        |c| c["spec"]["pods"] = json!({"workloadRevision": 9}),
         &[("Invalid", "spec.pods.workloadRevision", "this operator does not know revision 8")],
     ),
     (

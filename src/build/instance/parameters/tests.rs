@@ -172,7 +172,7 @@ echo $(ls rewound; ls rewound/4Z | cut -c 8,23-)"#;
 #[test]
 fn discarded_wal_is_kept_within_bounds() {
     let rewind = r#"echo 'pg_rewind: servers diverged at WAL location 1/30000A0 on timeline 2'
-        echo 'pg_rewind: rewinding from last common checkpoint'; [ "$3" = --dry-run ] || rm -r data/pg_wal"#;
+        echo 'pg_rewind: rewinding from last common checkpoint'; [ "$3" = --dry-run ] || rm -r $PGDATA/pg_wal"#;
     for (last, megabytes, share, segments) in [
         (4, 257, "2 of its 2", " 203 204"),
         (18, 257, "8 of its 16", " 203 204 205 206 207 208 209 20A"),
@@ -272,7 +272,7 @@ fn partly_rewound_data_is_not_used() {
 
 #[test]
 fn a_rewind_outlives_its_caller_and_leaves_a_standby() {
-    let rewind = ": >began; until [ -e go ]; do sleep 0.1; done; echo rewinding from 0/1";
+    let rewind = "cd $PGDATA/..; : >began; until [ -e go ]; do sleep 0.1; done; echo rewinding from 0/1";
     let command = format!(
         "{{ pg_rewind & until [ -e began ]; do sleep 0.1; done; kill $!; wait; {USES} : >go; }} | cat; \
          {USES} ls data/standby.signal"
