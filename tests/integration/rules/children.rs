@@ -45,7 +45,7 @@ pub const CREATED: &[Case] = &[
         "C24",
         ADMIN,
         |c| c["spec"]["pods"] = json!({"workloadRevision": 9}),
-        &[("Invalid", "spec.pods.workloadRevision", "this operator does not know revision 8")],
+        &[("Invalid", "spec.pods.workloadRevision", "this operator does not know revision 9")],
     ),
     (
         "K03",

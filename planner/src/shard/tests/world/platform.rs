@@ -126,7 +126,7 @@ impl World {
 
     fn elect(&mut self) {
         let is_able = |(slot, pod): &(&Slot, &Instance)| {
-            let Volume { commit, damage } = &self.volumes[slot];
+            let Volume { commit, damage, .. } = &self.volumes[slot];
             pod.serving
                 && !pod.is_reader
                 && commit.unwrap_or(0) >= self.acknowledged
