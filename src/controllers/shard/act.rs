@@ -230,7 +230,7 @@ impl Actor<'_> {
                     cx.events.of_pod(&about, &pod, EventReason::InstanceRewound, note).await;
                 }
                 Err(error) if is_supported => {
-                    work::explain_rewind(&shard, &cx, &pod, error.to_string()).await
+                    work::explain_rewind(&shard, &cx, &pod, error.to_string()).await;
                 }
                 Err(_) => {}
             }

@@ -143,7 +143,7 @@ pub async fn a_slow_rewind_is_not_interrupted(bench: &mut Bench) -> anyhow::Resu
     Ok(())
 }
 
-/// The checkpoint after its crash recovery removes the WAL in which pg_rewind looks for the last common one.
+/// The checkpoint after its crash recovery removes the WAL in which `pg_rewind` looks for the last common one.
 pub async fn a_rewind_gets_removed_wal_from_the_archive(bench: &mut Bench) -> anyhow::Result<()> {
     let trial = loaded(bench, "a failover long after a checkpoint").await?;
     ensure!(!returns_as_copy(trial, None).await?, "the former primary was not rewound");
