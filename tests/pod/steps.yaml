@@ -11,7 +11,7 @@
 - name: its end is reported
   setup: *rewinding
   script: |
-    rewind=$!; sh "$ROOT/etc/work.sh" rewind >../output & await test -s ../output
+    rewind=$!; sh "$ROOT/etc/work.sh" rewind >../output & until [ -s ../output ]; do /bin/sleep 0.01; done
     kill "$rewind"; wait $!; echo $?; tail -n 1 ../output
   prints: "0 multigres: ended 7"
 - name: no server starts while a rewind prepares

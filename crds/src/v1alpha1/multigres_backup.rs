@@ -166,7 +166,7 @@ pub struct ShardBackup {
     /// WAL position at which the backup ended.
     #[serde(default, skip_serializing_if = "Option::is_none", rename = "stopLSN")]
     pub stop_lsn: Option<String>,
-    /// True once every file that the backup has stored was read again, and had its checksum.
+    /// True once every file of the backup was read again, and had its checksum.
     #[serde(default)]
     pub verified: bool,
     /// Progress of the running backup.

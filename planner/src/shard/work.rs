@@ -53,8 +53,8 @@ impl Steps {
                 course.reached = (step, mark);
                 let is_further = mark > course.highest_mark;
                 if step > 0 {
-course.highest_mark = course.highest_mark.max(mark);
-}
+                    course.highest_mark = course.highest_mark.max(mark);
+                }
                 is_further || course.steps <= STEPS
             }
             // One sighting may be that of a start that fails at once.

@@ -79,7 +79,7 @@ keep_wal() {
     for file in "$PGDATA"/pg_wal/????????????????????????; do
         # The control file does not tell where the WAL ends, because a standby may have more than it has replayed.
         name=${file##*/}
-        [ -e "$file" ] && [ $(($(timeline_of "$name") >= $2 && $(start_of "$name") >= first)) = 1 ] || continue
+        { [ -e "$file" ] && [ $(($(timeline_of "$name") >= $2 && $(start_of "$name") >= first)) = 1 ]; } || continue
         has_segment "$name" || continue
         found=$((found + 1))
         # The rewind needs space too.
@@ -116,7 +116,7 @@ archive_until() {
     for status in "$PGDATA"/pg_wal/archive_status/????????????????????????.ready; do
         name=${status##*/}
         name=${name%.ready}
-        [ -e "$status" ] && [ $(($(start_of "$name") + SEGMENT)) -le "$(bytes_of "$1")" ] || continue
+        { [ -e "$status" ] && [ $(($(start_of "$name") + SEGMENT)) -le "$(bytes_of "$1")" ]; } || continue
         timeout -s KILL 20 pgbackrest --stanza=multigres --config="$BACKUP_SETTINGS" --no-archive-async \
             archive-push "$PGDATA/pg_wal/$name" >/dev/null 2>&1 || return 0
         mv "$status" "${status%.ready}.done"

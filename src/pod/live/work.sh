@@ -82,7 +82,7 @@ second=0 advanced=0 told=0 elapsed=0 reached=0 queued=0 moved=0 wakes=0
 while sleep 1 && is_running; do
     second=$((second + 1)) place=$reached/$queued moved_before=$moved wakes_before=$wakes
     measure
-    [ "$second" != 1 ] && [ "$step/${server:-}" != recovery/ ] || continue
+    { [ "$second" != 1 ] && [ "$step/${server:-}" != recovery/ ]; } || continue
     if [ "$place" != "$reached/$queued" ] || [ $((moved - moved_before >= LEAST || (wakes_before && wakes > wakes_before))) = 1 ]; then
         advanced=$second
     fi
@@ -95,7 +95,7 @@ while sleep 1 && is_running; do
     : "${began:=$((now - second))}"
     [ "$advanced" = "$told" ] || told=$advanced elapsed=$((now - began))
     echo "multigres: $step $began $elapsed $(sizes)"
-    [ "$step" = recovery ] && (is_rewound && is_restoring) || continue
+    { [ "$step" = recovery ] && (is_rewound && is_restoring); } || continue
     is_after_rewind=yes
     [ "$still" -lt 30 ] || give_up_rewinding 'the rewound data does not get the WAL that it needs to start'
 done
