@@ -19,7 +19,9 @@ use crate::episode::Episode;
 use crate::idle::until_served;
 use crate::patients::Patients;
 
-const RESTORE_WAL: &str = "sh /etc/pgctld/restore_wal.sh";
+/// Asks for a segment as often as PostgreSQL does if its own copy is incomplete. The first answers refer it to that copy.
+const RESTORE_WAL: &str =
+    "sh -c \"for _ in 1 2 3 4; do sh /etc/pgctld/restore_wal.sh \\$0 \\$1 && break; done\"";
 
 pub async fn a_deleted_primary_is_replaced(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, _) = bench.cluster().await?;
@@ -72,7 +74,8 @@ async fn diverged_wal_is_kept(cluster: &Cluster, pod: &str, segment: &str) -> an
     let fork = format!("{}/{}000028", &segment[8..16], &segment[22..]);
     let script = format!(
         "mkdir -p /data/diverged/data/pg_wal && cd /data/diverged/data && mv /data/fetched pg_wal/{segment} \
-         && echo {timeline} {fork} >pg_wal/000000FF.history && {RESTORE_WAL} {segment} cut 2>&1; rm -r /data/diverged"
+         && touch -d @0 postmaster.opts && echo {timeline} {fork} >pg_wal/000000FF.history \
+         && {RESTORE_WAL} {segment} cut 2>&1; rm -r /data/diverged"
     );
     let answer = cluster.shell_beside_postgres(pod, &script).await?;
     ensure!(answer.contains("needs a rewind"), "WAL that a rewind needs would be replaced: {answer}");
