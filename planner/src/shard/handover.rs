@@ -59,6 +59,8 @@ pub(super) struct Tenure {
     healthy_since: Option<Moment>,
     /// The reason for which this primary has tried to hand over, and the attempts.
     attempts: Option<(Cause, Attempts)>,
+    /// True if the last of them has only waited for its checkpoint.
+    is_postponed: bool,
     /// The attempts to move a primary to a preferred pool.
     failbacks: Option<Attempts>,
     /// Moment of the last handover for a later timeline.
@@ -85,7 +87,7 @@ impl Tenure {
         if let Some(current) = current.filter(|current| self.primary.as_ref() != Some(current))
             && let Some((former, _)) = self.primary.replace(current)
         {
-            (self.elected, self.healthy_since) = (Some(now), None);
+            (self.elected, self.healthy_since, self.is_postponed) = (Some(now), None, false);
             self.attempts.take_if(|_| roles.primary != Some(former));
         }
         let is_healthy = roles.is_led() && !shard.is_paused && Activity::of(shard) == Activity::Idle;
@@ -99,6 +101,7 @@ impl Tenure {
             self.password_changed = Some(now);
         }
         let Action::HandOver { cause, .. } = action else { return };
+        self.is_postponed = false;
         if *cause == Cause::Timeline {
             self.left_timeline = Some(now);
         }
@@ -108,7 +111,8 @@ impl Tenure {
         }
     }
 
-    pub(super) fn forget_attempt(&mut self) {
+    pub(super) fn postpone(&mut self) {
+        self.is_postponed = true;
         if let Some((_, attempts)) = &mut self.attempts {
             attempts.count = attempts.count.saturating_sub(1);
         }
@@ -163,8 +167,8 @@ pub(super) fn requested(shard: &ShardState, memory: &ShardMemory) -> Option<(Ans
         return ended("no handover to this pod is possible; see the Events of the shard".to_owned());
     };
     let message = step.clone().map_or_else(|wait| wait, Wait::Step).to_string();
-    if shard.time.duration_since(request.at.0).unsigned_abs() > REQUESTED_FOR && !shard.handovers.is_under_way
-    {
+    let goes_on = shard.handovers.is_under_way || (memory.tenure.is_postponed && step.is_ok());
+    if shard.time.duration_since(request.at.0).unsigned_abs() > REQUESTED_FOR && !goes_on {
         let why = step.err().map_or_else(|| "check the time in it".to_owned(), |wait| wait.to_string());
         return ended(format!("the request was not carried out within five minutes: {why}"));
     }

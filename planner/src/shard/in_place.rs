@@ -44,15 +44,17 @@ impl InPlace {
     /// Remembers an observation. `lost` is the instance that may be repaired now.
     pub(super) fn update(&mut self, shard: &ShardState, lost: Option<&str>) {
         self.failures.retain(|pod, _| !shard.roles.has_joined(pod) && shard.pod_names().contains(pod));
-        let is_spare = |pod: &str| {
+        let is_spare = |Permit { pod, is_used, .. }: &Permit| {
+            // The survey of a large repository may be outdated by the time that the next pod starts.
+            let was_surveyed = *is_used && shard.backups.restorable.is_none();
             self.failures.get(pod).is_some_and(|(first, last)| last.since(*first) >= REPEATED)
                 && shard.roles.is_led()
                 && shard.has_copies_without(pod)
-                && shard.backups.can_be_copied()
+                && (was_surveyed || shard.backups.can_be_copied())
         };
         let next = lost.filter(|pod| may_go(shard, pod, Purpose::Recreate).is_ok());
         let next = next.map(|pod| Permit { pod: pod.to_owned(), since: shard.now, is_used: false });
-        self.permit = self.permit.take().or(next).filter(|permit| is_spare(&permit.pod));
+        self.permit = self.permit.take().or(next).filter(is_spare);
     }
 
     pub(super) fn has_failures(&self) -> bool {

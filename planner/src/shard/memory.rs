@@ -87,7 +87,7 @@ impl ShardMemory {
 
     /// Remembers that the last handover has not begun, because its checkpoint is still running. That is no failed attempt.
     pub fn note_postponed_handover(&mut self) {
-        self.tenure.forget_attempt();
+        self.tenure.postpone();
     }
 
     /// True if a volume is about to be deleted, so that the next observation must look for a complete backup.

@@ -8,7 +8,7 @@ use crate::roles::PoolerState;
 use crate::times::{LOST_AFTER, UNMEASURED};
 
 /// Number of steps after which a pod that still does not follow goes in circles, as with a recovery that always crashes.
-/// A further one counts only once it gets further than all before.
+/// A further one counts only once it gets further than all but one before.
 const STEPS: u32 = 10;
 
 /// What is known about the step of an instance.
@@ -36,7 +36,8 @@ pub(super) struct Steps(BTreeMap<String, Course>);
 struct Course {
     /// The last step that has made progress, and its mark.
     reached: (i64, i64),
-    highest_mark: i64,
+    /// The two highest marks of earlier steps, in ascending order.
+    records: [i64; 2],
     steps: u32,
     advanced: Option<Moment>,
     unmeasured_since: Option<Moment>,
@@ -49,13 +50,13 @@ impl Steps {
         let unmeasured = course.unmeasured_since.take();
         let advances = match work {
             Work::Measured { step, mark } if mark > 0 && (step, mark) > course.reached => {
-                course.steps += u32::from(step > course.reached.0);
-                course.reached = (step, mark);
-                let is_further = mark > course.highest_mark;
-                if step > 0 {
-                    course.highest_mark = course.highest_mark.max(mark);
+                let (last_step, last_mark) = std::mem::replace(&mut course.reached, (step, mark));
+                course.steps += u32::from(step > last_step);
+                if step > last_step && last_step > 0 {
+                    course.records[0] = course.records[0].max(last_mark);
+                    course.records.sort_unstable();
                 }
-                is_further || course.steps <= STEPS
+                mark > course.records[0] || course.steps <= STEPS
             }
             // One sighting may be that of a start that fails at once.
             Work::Unmeasured => {

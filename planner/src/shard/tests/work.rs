@@ -1,5 +1,8 @@
 //! Tests the long steps of `a-0`, and the restore of its data in place.
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use multigres_crds::v1alpha1::Switchover;
+
 use super::*;
 
 /// The first action, if the pod reports its work every five seconds.
@@ -44,8 +47,14 @@ fn steps_that_lead_nowhere_are_not_awaited_forever() {
     assert_eq!(first_action(|_| {}, |_| Work::Unmeasured), "21660: restart a-0");
     let crashes = |second| if second % 15 == 0 { Work::Idle } else { Work::Unmeasured };
     assert_eq!(first_action(|_| {}, crashes), "205: restart a-0");
-    let succeeds = |second: i64| Work::Measured { step: second.min(70), mark: (second - 70).max(1) };
-    assert_eq!(first_action(|_| {}, succeeds), "", "the last attempt gets further");
+    let succeeds_at =
+        |last: i64, second: i64| Work::Measured { step: second.min(last), mark: (second - last).max(1) };
+    assert_eq!(first_action(|_| {}, |second| succeeds_at(70, second)), "", "the last attempt gets further");
+    let after_a_long_one = |second: i64| match second {
+        ..1200 => Work::Measured { step: 1, mark: second },
+        _ => succeeds_at(1280, second),
+    };
+    assert_eq!(first_action(|_| {}, after_a_long_one), "", "one long recovery sets no standard");
     let flickers = |second| if second % 10 == 0 { Work::Unmeasured } else { Work::Idle };
     assert_eq!(first_action(|_| {}, flickers), "65: restart a-0");
 }
@@ -75,7 +84,7 @@ fn unrewindable(failures: &[u64], change: Change) -> Passes {
 #[test]
 fn data_is_restored_in_place_only_beside_a_backup_and_two_copies() {
     let obstacles: [Change; 5] = [
-        |shard| shard.backups.restorable = None,
+        |shard| shard.backups.restorable = Some(Err("it is lost".to_owned())),
         |shard| shard.backups.is_urgent = true,
         |shard| shard.member("b-0").in_cohort = false,
         |shard| shard.member("a-0").streaming = true,
@@ -92,6 +101,13 @@ fn data_is_restored_in_place_only_beside_a_backup_and_two_copies() {
         passes.at(200);
         assert_eq!(passes.memory.replaceable(), None, "the permission ends");
     }
+    let mut passes = unrewindable(&[0, 50], |shard| shard.backups.restorable = None);
+    assert!(!passes.during(0..200).contains("restart"), "without a current survey");
+    let mut passes = unrewindable(&[0, 50], |_| {});
+    passes.during(0..70);
+    passes.shard.backups.restorable = None;
+    passes.at(70);
+    assert_eq!(passes.memory.replaceable(), Some("a-0"), "the next pod does not wait for another survey");
     assert_eq!(unrewindable(&[0, 20], |_| {}).during(0..200), "60: rewind a-0", "after one failure");
 }
 
@@ -101,5 +117,21 @@ fn postponed_handovers_lead_to_no_eviction() {
     for minute in 0..9 {
         assert_eq!(summary(&passes.at(minute * 60)), "hand over to a-0");
         passes.memory.note_postponed_handover();
+    }
+}
+
+#[test]
+fn a_request_outlasts_its_checkpoint() {
+    for (is_postponed, has_ended) in [(true, false), (false, true)] {
+        let mut passes = Passes::new(shard(), |shard| {
+            shard.handovers.request =
+                Some(Switchover { at: Time(shard.time), from: "a-1".to_owned(), to: None });
+        });
+        assert_eq!(summary(&passes.at(0)), "hand over to a-0");
+        if is_postponed {
+            passes.memory.note_postponed_handover();
+        }
+        passes.shard.time += Duration::from_mins(10);
+        assert_eq!(passes.at(600).switchover.unwrap().has_ended, has_ended);
     }
 }
