@@ -29,9 +29,14 @@
 - name: pgctld finds the wrappers first, gets the signal, and gives the exit code
   setup: *instance
   script: |
+    stub sleep '[ "$1" = 5 ] || set -- 0.01; exec /bin/sleep "$1"'
     start sh -c 'trap "exit 4" TERM; echo "${PATH%%:*}" >path; while :; do sleep 1; done'
     await test -s path; await rounds 1; kill $!; wait $!; echo $?; basename "$(cat path)"
   prints: 4 etc
+- name: a pgctld that hangs does not use up the grace period
+  setup: *instance
+  script: start sh -c 'trap "" TERM; touch runs; exec /bin/sleep 600'; await test -e runs; await rounds 1; kill $!; wait $!; echo $?
+  prints: "137"
 - name: new lines of the log are copied, and a full one is emptied
   setup: *instance
   script: |

@@ -62,6 +62,12 @@ hangs() {
     [ $((now - ${silent_since:=$now})) -ge "$HANG" ]
 }
 
+end_pgctld() {
+    kill -TERM "$pgctld"
+    sleep 5
+    kill -KILL "$pgctld"
+}
+
 watch() {
     # Debian's programs on the path are Perl scripts.
     server=$(command -v postgres) && PATH=${server%/*}:$PATH
@@ -74,9 +80,7 @@ watch() {
         limit_log
     done 2>/dev/null
     echo "PostgreSQL has not answered for $HANG s, so its container ends." >&2
-    kill -TERM "$pgctld"
-    sleep 5
-    kill -KILL "$pgctld"
+    end_pgctld
 }
 
 # The pooler has waited only 15 s for PostgreSQL. A shutdown or rewind goes on for as long as it advances.
@@ -86,7 +90,7 @@ stop() {
         server_is stopping || { kill -INT "$postmaster" && report shutdown; }
         outlast shutdown 10
     fi
-    kill -TERM "$pgctld"
+    end_pgctld &
     wait "$pgctld"
 }
 
