@@ -53,6 +53,7 @@ impl Child for MultiShard {
         // A repair is taken while the snapshot is fresh. A step of a rollout needs the objects of its spec.
         let repair = decision.action.as_ref().filter(|action| !action.is_planned());
         let planned = decision.action.as_ref().filter(|action| action.is_planned());
+        let planned = planned.filter(|action| !work::is_premature(self, cx, &seen.state, action));
         let has_repaired = act::attempt(self, cx, pass, &mut seen, repair).await;
         let (restore, import) = objects::apply(self, cx, pass, &seen, &decision).await;
         pass.result.troubles.extend(routes::follow(self, cx, &seen, import.as_ref()).await);

@@ -75,7 +75,6 @@ pub async fn keep_up(
     decision: &Decision,
 ) -> BackupReport {
     repository::survey(shard, cx, state).await;
-    hold_off_autoscalers(shard, cx, state).await;
     let before = shard.status.as_ref().and_then(|status| status.backup.as_ref());
     let mut next = before.and_then(|backup| backup.next_scheduled.as_ref()).map(|next| next.0);
     // Runs that are due while the cluster is paused are made up afterwards.
@@ -86,6 +85,7 @@ pub async fn keep_up(
                 cx.stores.backups.waker.wake(ObjectRef::from_obj(&*open));
             }
         }
+        hold_off_autoscalers(shard, cx, state).await;
         maintain(shard, cx, state, decision.activity).await;
     }
     let report = report(shard, cx, &state.backups.requests, next);

@@ -11,7 +11,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::PoolerState;
-use multigres_planner::shard::{Pod, ShardState, Work};
+use multigres_planner::shard::{Action, Pod, ShardState, Work};
 use multigres_planner::{Moment, Reason};
 use tokio::time::timeout;
 
@@ -34,19 +34,31 @@ pub struct Reading {
     /// Moment at which the last reading ended. None while one runs.
     at: Option<Moment>,
     step: Option<Step>,
+    is_read: bool,
     /// True once an Event has said why it cannot be rewound.
     is_explained: bool,
 }
 
+/// True if an action would end a pod that may be in a long step, as after a restart of the operator.
+pub fn is_premature(shard: &MultiShard, cx: &Context, state: &ShardState, action: &Action) -> bool {
+    let Action::End { uid, .. } = action else { return false };
+    absent(state).any(|(pod, _)| pod.uid == *uid)
+        && !cx.memory.with(shard, |known| known.readings.get(uid).is_some_and(|reading| reading.is_read))
+}
+
+/// The instances that run, but do not follow.
+fn absent(state: &ShardState) -> impl Iterator<Item = (&Pod, &PoolerState)> {
+    let members = state.pods.iter().filter_map(|pod| Some((pod, state.roles.members.get(&pod.name)?)));
+    members
+        .filter(|(pod, member)| (pod.running || pod.terminating) && !(pod.serving && member.is_up_to_date()))
+}
+
 /// Begins the readings that are due. Returns the reason and the message for the steps that make progress.
 pub fn follow(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<(Reason, String)> {
-    let members = state.pods.iter().filter_map(|pod| Some((pod, state.roles.members.get(&pod.name)?)));
     let (mut due, mut steps) = (Vec::new(), Vec::new());
     cx.memory.with(shard, |known| {
         let mut before = std::mem::take(&mut known.readings);
-        for (pod, member) in members.filter(|(pod, member)| {
-            (pod.running || pod.terminating) && !(pod.serving && member.is_up_to_date())
-        }) {
+        for (pod, member) in absent(state) {
             // Most instances follow again before the first reading.
             let mut reading =
                 before.remove(&pod.uid).unwrap_or(Reading { at: Some(state.now), ..Reading::default() });
@@ -78,7 +90,7 @@ async fn read(shard: MultiShard, cx: Context, pod: Pod, member: PoolerState) {
             None => Work::Idle,
         };
         known.planner.note_work(&pod.uid, work, now);
-        reading.at = Some(now);
+        (reading.at, reading.is_read) = (Some(now), true);
         if log.is_some() {
             reading.step = step;
         }

@@ -34,9 +34,10 @@ pub async fn a_large_busy_database_heals(bench: &mut Bench) -> anyhow::Result<()
     for _ in 0..10 {
         cluster.local_sql(&first, BALLAST).await?;
     }
-    bench.report.note(
-        &cluster.local_sql(&first, "select pg_size_pretty(pg_database_size(current_database()))").await?,
-    );
+    let bytes: u64 =
+        cluster.local_sql(&first, "select pg_database_size(current_database())").await?.trim().parse()?;
+    bench.report.note(&format!("the database has {} MiB", bytes >> 20));
+    ensure!(bytes >= 5 << 30, "the database is too small");
     let (copied, mut rounds) = (copies(&cluster).await?, 0);
     tokio::select! {
         healed = Box::pin(suffer(&cluster, &bench.node)) => healed?,
