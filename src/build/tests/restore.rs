@@ -182,31 +182,6 @@ fn a_restore_fails_if_it_ends_before_the_newest_segment_of_any_timeline() {
 }
 
 #[test]
-fn a_restore_ends_at_the_gap_of_an_interrupted_batch() {
-    for (newest, stop, words) in [
-        ("000000010000000100000006", "FD", "without the segments after a gap at 0/FEFFFF00"),
-        ("000000010000000100000007", "FD", "WAL is missing"),
-        ("000000030000000100000001", "FD", "WAL is missing"),
-        // A backup proves that the archive once had no gap there.
-        ("000000010000000100000001", "FF", "WAL is missing"),
-    ] {
-        let info = format!(
-            "wal archive min/max (17): 0/{newest}\nwal start/stop: 0 / 0000000100000000000000{stop}\n"
-        );
-        let files = [
-            ("info", info.as_str()),
-            ("data/pg_data/pg_wal/00000002.history", "1\t0/FEFFFF00\twhy\n"),
-            ("data/pg_data/PG_VERSION", "17"),
-            ("data/restore/rename.done", ""),
-            ("data/restore/forget.done", ""),
-            ("data/restore/adopt.done", ""),
-        ];
-        let ended = run(&["data", "--type=default"], &files);
-        assert!(ended.last_words.contains(words), "{newest} {stop}: {}", ended.last_words);
-    }
-}
-
-#[test]
 fn a_restore_passes_over_a_backup_only_if_it_is_known_to_be_missing() {
     let json = r#"[{"label":"1F","lsn":{},"prior":null,"type":"full"},{"label":"2F","lsn":{},"prior":null,"type":"full"},
         {"label":"2F_3I","lsn":{},"prior":"2F","type":"incr"}]"#;

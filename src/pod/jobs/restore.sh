@@ -84,14 +84,6 @@ is_recovered() {
     done
 }
 
-# True if segment $1 may have overtaken the one after $2, because a primary was lost while it pushed eight at once. A drill
-# has a primary that closes such a gap.
-is_of_batch() {
-    [ "$part" = data ] && [ "${#1}" = 24 ] && [ "${1%????????????????}" = "${2%????????????????}" ] || return 1
-    set -- $((0x${1#????????})) $((0x${2#????????}))
-    [ $(((($1 >> 32) - ($2 >> 32)) * 256 + $1 % 256 - $2 % 256)) -le 8 ]
-}
-
 # Prints why WAL in the repository was not replayed. PostgreSQL treats WAL that it cannot fetch or read as the end of the WAL.
 # Only zeros are a real end: an abandoned timeline ends with them.
 unread() {
@@ -107,14 +99,11 @@ unread() {
         for history in "$PGDATA"/pg_wal/*.history; do :; done
         tail -n 1 "$history" | (
             read -r timeline at _
-            [ -s "$STATE/newest" ] || exec echo 'the WAL in the repository cannot be listed'
+            read -r newest <"$STATE/newest" || exec echo 'the WAL in the repository cannot be listed'
             last=$(printf '%08X%08X%08X' "$timeline" "0x${at%/*}" "$((0x${at#*/} >> 24))")
             # Names begin with the timeline. PostgreSQL finds no timeline after one whose history file is missing.
-            while read -r newest; do
-                ! expr "$newest" \<= "$last" >/dev/null || break
-                is_of_batch "$newest" "$last" && line ", without the segments after a gap at $at" >"$STATE/gap" ||
-                    exec echo "WAL is missing from $at on, although there is a later segment, ${newest%+}"
-            done <"$STATE/newest"
+            expr "$newest" \<= "$last" >/dev/null ||
+                echo "WAL is missing from $at on, although there is a later segment, ${newest%+}"
         )
     fi
 }
@@ -127,11 +116,10 @@ replay() {
         # The source continues to archive. The replay must reach at least the segment that is the newest now. It must get past
         # the last one of each backup, which is marked with a +, and may have been deleted with that backup.
         pgbackrest --log-level-console=off info | sed -n 's|^ *wal archive min/max .*/||p; s|^ *wal start/stop: .*/ \(.*\)|\1+|p' |
-            LC_ALL=C sort -r >"$STATE/newest"
+            sort | tail -n 1 >"$STATE/newest"
         line "$*" >"$STATE/fetched"
     fi
     is_recovered || runs=
-    : >"$STATE/gap"
     ended=$(unread "$@")
     [ -n "$ended$runs" ] || ended=$(last_error "$SERVER_LOG")
     [ -n "$ended$runs" ] || ended='PostgreSQL has exited without an error message'
@@ -182,7 +170,7 @@ recover() {
     *) fail "$ended" ;;
     esac
     set=$(sed -n 's/.*restore backup set \([^,]*\),.*/\1/p' "$STATE/multigres-restore.log" | tail -n 1)
-    echo "backup $set${until:+, WAL to $until}$(cat "$STATE/gap")" >"$STATE/result"
+    echo "backup $set${until:+, WAL to $until}" >"$STATE/result"
 }
 
 # Renames the database. A database named `postgres` must remain, because programs connect to it.
