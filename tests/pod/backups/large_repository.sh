@@ -45,8 +45,10 @@ has 2 ^archived
 # Deletions rely on no memory.
 again && rm backup/multigres/3F/file && survey expiry
 has 1 '^stored 3F 0$'
-again && lose 4 && survey restore
-has 2 ^archived
+for purpose in expiry restore; do
+    again && lose 4 && survey "$purpose"
+    has 2 ^archived
+done
 
 # Nothing is remembered of what was deleted, expired, moved or created again, or from another timeline.
 again && rm -r backup/multigres/3F && survey

@@ -3,8 +3,8 @@
 # line says what it describes. The primary's files come first, because they move to the archive.
 #
 # Backups and full directories of WAL do not change. So the file .listed remembers them, and each survey lists only some of
-# them again, in turn. If $2 is "expiry", so are all full backups and what builds on the last one. If it is "restore", so is
-# the WAL since the newest backup too.
+# them again, in turn. If $2 is "expiry" or "restore", so are all full backups, what builds on the last one, and the WAL since
+# the newest backup.
 export PGBACKREST_IO_TIMEOUT=15
 history=$1 purpose=${2-}
 BACKUPS_IN_TURN=16 DIRECTORIES_IN_TURN=32 SECONDS_FOR_OLD_WAL=60
@@ -84,7 +84,7 @@ recall() {
             while read -r key size end; do
                 [[ $end == . && ${lasting[$key]-} ]] || continue
                 if [[ $key == */* ]]; then
-                    ((directories++ < DIRECTORIES_IN_TURN)) || [[ $purpose == restore && ! ${key#*/} < $start ]]
+                    ((directories++ < DIRECTORIES_IN_TURN)) || [[ $purpose && ! ${key#*/} < $start ]]
                 else
                     ((backups++ < BACKUPS_IN_TURN)) || [[ $key == "$newest" || $key == "$base" ]] ||
                         [[ $purpose && ($key == *F || $key == "$base"*) ]]
