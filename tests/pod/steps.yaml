@@ -14,6 +14,14 @@
     rewind=$!; sh "$ROOT/etc/work.sh" rewind >../output & until [ -s ../output ]; do /bin/sleep 0.01; done
     kill "$rewind"; wait $!; echo $?; tail -n 1 ../output
   prints: "0 multigres: ended 7"
+- name: a shutdown advances while WAL is sent to a standby that lags
+  setup: |
+    install work.sh work.sh; ln -s /bin/sleep postgres; ./postgres 60 & echo $! >postmaster.pid; await grep -q postgres /proc/$!/comm
+    perl -e '$SIG{HUP} = sub { $0 = "postgres: main: walsender a streaming 0/" . ++$at; open my $f, ">", "../sent$at" }; open my $f, ">", "../sent0"; sleep while 1' &
+    await test -e ../sent0; echo $! >../sender
+    stub sleep 'echo >>"$ROOT/seconds"; at=$(wc -l <"$ROOT/seconds"); [ "$at" -gt 6 ] || { kill -HUP "$(cat "$ROOT/data/sender")"; until [ -e "$ROOT/data/sent$at" ]; do /bin/sleep 0.01; done; }'
+  script: sh "$ROOT/etc/work.sh" shutdown 3 >/dev/null; echo $?; wc -l <"$ROOT/seconds"
+  prints: 1 9
 - name: no server starts while a rewind prepares
   setup: *rewinding
   script: install pg_ctl pg_ctl.sh; stub pg_ctl :; sh "$ROOT/etc/pg_ctl" start; echo $?

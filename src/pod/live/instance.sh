@@ -4,6 +4,8 @@
 #
 # $READINESS_SOCKET is the socket of pgctld, and $POSTGRESQL_LOG the log of PostgreSQL. `refresh.sh` has further settings.
 . "${0%/*}/lib.sh"
+# A container's first process would ignore this signal, and the kubelet does not repeat it.
+trap 'exit 143' TERM INT
 SCRIPTS=${0%/*}
 # Seconds without an answer after which the container ends.
 HANG=20

@@ -42,12 +42,14 @@ count() {
 }
 
 measure() {
-    moved=0 wakes=0
+    moved=0 wakes=0 sent=
     for process in /proc/[0-9]*; do
         uses_data "$process" || continue
         IFS= read -r title <"$process/cmdline"
         case $title in postgres:*' startup'* | postgres:*' checkpointer'* | *pg_rewind*) count "$process" ;; esac
         case $title in postgres:*' startup'*) note_segment "$process" ;; esac
+        # A shutdown waits for these. Their titles end with their positions.
+        case $step/$title in shutdown/postgres:*' walsender '*) sent=$sent$title ;; esac
     done
     # A shutdown ends with the archiving of the last segments.
     [ "$step" != shutdown ] || { set -- "$PGDATA"/pg_wal/archive_status/*.ready && queued=$#; }
@@ -77,13 +79,13 @@ sizes() {
     esac || echo 0 0
 }
 
-second=0 advanced=0 told=0 elapsed=0 reached=0 queued=0 moved=0 wakes=0
+second=0 advanced=0 told=0 elapsed=0 reached=0 queued=0 moved=0 wakes=0 sent=
 [ "$step" != shutdown ] || is_running || exit 0
 while sleep 1 && is_running; do
-    second=$((second + 1)) place=$reached/$queued moved_before=$moved wakes_before=$wakes
+    second=$((second + 1)) place=$reached/$queued/$sent moved_before=$moved wakes_before=$wakes
     measure
     { [ "$second" != 1 ] && [ "$step/${server:-}" != recovery/ ]; } || continue
-    if [ "$place" != "$reached/$queued" ] || [ $((moved - moved_before >= LEAST || (wakes_before && wakes > wakes_before))) = 1 ]; then
+    if [ "$place" != "$reached/$queued/$sent" ] || [ $((moved - moved_before >= LEAST || (wakes_before && wakes > wakes_before))) = 1 ]; then
         advanced=$second
     fi
     [ "$reached" = 0 ] || [ "${first:=$reached}" -le "$reached" ] || first=$reached
