@@ -13,6 +13,8 @@ use crate::Moment;
 const REPEATED: Duration = Duration::from_secs(40);
 /// Time in which the permission reaches the ConfigMap.
 const NOTICE: Duration = Duration::from_secs(5);
+/// Number of WAL files that a busy primary archives within seconds.
+const SMALL_BACKLOG: u32 = 16;
 
 /// The instances whose rewinds fail.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -52,7 +54,9 @@ impl InPlace {
                 && shard.has_copies_without(pod)
                 && (was_surveyed || shard.backups.can_be_copied())
         };
-        let next = lost.filter(|pod| may_go(shard, pod, Purpose::Recreate).is_ok());
+        // Rewound data may only be waiting for WAL that is yet to be archived, and a copy would wait for it too.
+        let is_archived = shard.backups.backlog.is_none_or(|files| files <= SMALL_BACKLOG);
+        let next = lost.filter(|pod| is_archived && may_go(shard, pod, Purpose::Recreate).is_ok());
         let next = next.map(|pod| Permit { pod: pod.to_owned(), since: shard.now, is_used: false });
         self.permit = self.permit.take().or(next).filter(is_spare);
     }

@@ -101,8 +101,11 @@ fn data_is_restored_in_place_only_beside_a_backup_and_two_copies() {
         passes.at(200);
         assert_eq!(passes.memory.replaceable(), None, "the permission ends");
     }
-    let mut passes = unrewindable(&[0, 50], |shard| shard.backups.restorable = None);
-    assert!(!passes.during(0..200).contains("restart"), "without a current survey");
+    let delays: [Change; 2] =
+        [|shard| shard.backups.restorable = None, |shard| shard.backups.backlog = Some(17)];
+    for delay in delays {
+        assert!(!unrewindable(&[0, 50], delay).during(0..200).contains("restart"));
+    }
     let mut passes = unrewindable(&[0, 50], |_| {});
     passes.during(0..70);
     passes.shard.backups.restorable = None;
