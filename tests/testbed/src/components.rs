@@ -173,6 +173,8 @@ pub fn controller_manager(state: &State, omitted: &[&str]) -> anyhow::Result<Com
         "--cluster-signing-key-file=pki/ca.key",
         &format!("--controllers=*{}", controllers.concat()),
         "--concurrent-namespace-syncs=20",
+        // Otherwise, it looks at a deleted namespace again only after half of its pods' grace period, or five minutes.
+        "--namespace-sync-period=10s",
         "--pvclaimbinder-sync-period=2s",
     ]);
     Ok(command)
