@@ -116,6 +116,8 @@ pub enum Feature {
     ParallelWal,
     /// PostgreSQL uses huge pages only if its pods ask for them.
     RequestedHugePages,
+    /// A new cluster gets `ownersActAs: Themselves`.
+    OwnOwners,
 }
 
 impl Feature {
@@ -158,7 +160,11 @@ impl Feature {
             | Self::QuickKeepalives
             | Self::AnyUser
             | Self::CheapChecks => REVISION_7,
-            Self::EntryScript | Self::LongGrace | Self::ParallelWal | Self::RequestedHugePages => REVISION_8,
+            Self::EntryScript
+            | Self::LongGrace
+            | Self::ParallelWal
+            | Self::RequestedHugePages
+            | Self::OwnOwners => REVISION_8,
         }
     }
 

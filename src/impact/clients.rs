@@ -167,16 +167,29 @@ fn roles(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
     for was in old.all_roles() {
         let [from, to] =
             [old, new].map(|shard| shard.further_database_of(&was.name).unwrap_or(&shard.database));
-        let change = match new.all_roles().find(|role| role.name == was.name) {
+        let rights = |shard| {
+            MultiShardSpec::entries_of(shard, &was.name).map(|(database, entry)| (database, entry.rights()))
+        };
+        let has_fewer = rights(old).any(|(database, had)| {
+            rights(new).all(|(other, has)| other != database || rank(has) < rank(had))
+        });
+        let is_owner = rights(old).any(|(_, had)| had == Some(RoleAccess::Owner));
+        let is =
+            new.all_roles().find(|role| role.name == was.name && (role.can_log_in() || !was.can_log_in()));
+        let lost = is.map(|is| {
+            privileges(was).into_iter().filter(|one| !privileges(is).contains(one)).collect::<Vec<_>>()
+        });
+        let change = match is.zip(lost) {
+            None if !was.can_log_in() => continue,
             None => "no more logins".to_owned(),
             Some(_) if from != to => format!("sessions end and database {to:?} replaces {from:?}"),
-            Some(is) if was.attributes.iter().any(|one| !is.attributes.contains(one)) => {
-                let lost = was.attributes.iter().filter(|&one| !is.attributes.contains(one));
-                let lost: Vec<String> = lost.map(|one| serde_json::json!(one).to_string()).collect();
-                format!("sessions end and no more {}", lost.join(", "))
+            Some((_, lost)) if !lost.is_empty() => format!("sessions end and no more {}", lost.join(", ")),
+            Some(_) if has_fewer => "fewer rights".to_owned(),
+            Some(_) if is_owner && old.has_own_owners() != new.has_own_owners() => {
+                let role = if new.has_own_owners() { "their own role" } else { "the group of owners" };
+                format!("sessions end, and new ones act as {role}")
             }
-            Some(is) if is_lower(was.access, is.access) => "fewer rights".to_owned(),
-            Some(is) if limit(is) < limit(was) => "fewer connections".to_owned(),
+            Some((is, _)) if limit(is) < limit(was) => "fewer connections".to_owned(),
             Some(_) => continue,
         };
         changes.entry(change).or_default().push(format!("{:?}", was.name));
@@ -187,12 +200,16 @@ fn roles(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
     changes.into_iter().map(line).collect()
 }
 
-fn is_lower(old: RoleAccess, new: RoleAccess) -> bool {
-    match old {
-        RoleAccess::Owner => new != RoleAccess::Owner,
-        RoleAccess::ReadWrite => new == RoleAccess::ReadOnly,
-        RoleAccess::ReadOnly => false,
-    }
+/// The attributes and memberships of a role, for people.
+pub(super) fn privileges(role: &DatabaseRole) -> Vec<String> {
+    let attributes = role.attribute_names().into_iter().map(|name| format!("{name:?}"));
+    attributes.chain(role.member_of.iter().map(|name| format!("rights of {name:?}"))).collect()
+}
+
+fn rank(access: Option<RoleAccess>) -> Option<usize> {
+    [RoleAccess::ReadOnly, RoleAccess::ReadWrite, RoleAccess::Owner]
+        .into_iter()
+        .position(|it| Some(it) == access)
 }
 
 #[cfg(test)]
@@ -233,6 +250,31 @@ mod tests {
             (with("wiki", "web", &[]), "sessions end and no more \"createdb\""),
         ] {
             let told = between("/databases/templates/0/spec", [with("wiki", "web", &["createdb"]), new]);
+            assert_eq!(told, [format!("database \"db\": {loss} for \"web\"")]);
+        }
+    }
+
+    #[test]
+    fn each_loss_of_a_role_is_told() {
+        let with = |acts_as: &str, role: Value, is_in_wiki: bool| {
+            let mut web = json!({"name": "web", "access": "owner", "memberOf": ["pg_monitor"]});
+            json_patch::merge(&mut web, &role);
+            let wiki = json!({"name": "wiki", "roles": if is_in_wiki { json!([{"name": "web", "access": "readOnly"}]) } else { json!([]) }});
+            let spec =
+                json!({"roles": [web], "furtherDatabases": [wiki], "pools": [{"cell": "a", "primary": {}}]});
+            json!({"ownersActAs": acts_as, "templates": [{"name": "db", "spec": spec}]})
+        };
+        for (new, loss) in [
+            (with("Themselves", json!({}), true), "sessions end, and new ones act as their own role"),
+            (with("Group", json!({}), false), "fewer rights"),
+            (with("Group", json!({"access": "none"}), true), "fewer rights"),
+            (with("Group", json!({"login": false}), true), "no more logins"),
+            (
+                with("Group", json!({"memberOf": null}), true),
+                "sessions end and no more rights of \"pg_monitor\"",
+            ),
+        ] {
+            let told = between("/databases", [with("Group", json!({}), true), new]);
             assert_eq!(told, [format!("database \"db\": {loss} for \"web\"")]);
         }
     }

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use multigres_crds::resolve::Children;
-use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, RoleAccess};
+use multigres_crds::v1alpha1::{DatabaseRole, MultiShard, MultiShardSpec, RoleAccess};
 use multigres_webhooks::report::{quote, shorten};
 
+use super::clients::privileges;
 use super::{Consequence, Disruption};
 
 /// The consequence of a cutover.
@@ -45,6 +46,9 @@ pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
         if new.replace_lost_instances && !old.replace_lost_instances {
             tell(Disruption::GivenUp, "the volumes of lost instances are replaced from now on".to_owned());
         }
+        for text in shared_objects(old, new) {
+            tell(Disruption::Revoked, text);
+        }
         for text in new_attributes(old, new) {
             tell(Disruption::Extended, text);
         }
@@ -55,15 +59,44 @@ pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
     lines
 }
 
-/// The attributes that roles gain.
+/// The sole owners whose objects go to their group, because their database gets another owner.
+fn shared_objects(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
+    fn owners<'a>(shard: &'a MultiShardSpec, database: Option<&str>) -> Vec<&'a str> {
+        let owns = |role: &&DatabaseRole| {
+            shard
+                .entries_of(&role.name)
+                .any(|(it, entry)| it == database && entry.rights() == Some(RoleAccess::Owner))
+        };
+        shard.all_roles().filter(owns).map(|role| role.name.as_str()).collect()
+    }
+    if !old.has_own_owners() || (old.roles() == new.roles() && old.further_databases == new.further_databases)
+    {
+        return Vec::new();
+    }
+    let databases =
+        std::iter::once(None).chain(new.further_databases.iter().map(|further| Some(further.name.as_str())));
+    let line = |database| {
+        let [sole] = owners(old, database)[..] else { return None };
+        let is_joined = owners(new, database).iter().any(|owner| *owner != sole);
+        is_joined.then(|| {
+            format!(
+                "the objects of {} go to the group of owners, as which its functions then run",
+                quote(sole)
+            )
+        })
+    };
+    databases.filter_map(line).collect()
+}
+
+/// The attributes and memberships that roles gain.
 fn new_attributes(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
     let mut lines = Vec::new();
     for role in new.all_roles() {
-        let others = if role.access == RoleAccess::Owner { ", shared by all owners" } else { "" };
-        for one in &role.attributes {
-            if !old.all_roles().any(|was| was.name == role.name && was.attributes.contains(one)) {
-                lines.push(format!("role {} gets {}{others}", quote(&role.name), serde_json::json!(one)));
-            }
+        let is_shared = role.rights() == Some(RoleAccess::Owner) && !new.has_own_owners();
+        let others = if is_shared { ", shared by all owners" } else { "" };
+        let had = old.all_roles().find(|was| was.name == role.name).map(privileges).unwrap_or_default();
+        for one in privileges(role).iter().filter(|one| !had.contains(one)) {
+            lines.push(format!("role {} gets {one}{others}", quote(&role.name)));
         }
     }
     lines

@@ -108,6 +108,7 @@ spec:
   databases:
     defaultDatabase: short
     connection: Gateway
+    ownersActAs: Themselves
     backupVolumeSize: 3Ti
     images:
       postgres: example.com/shared/postgres:17.5
@@ -129,8 +130,9 @@ spec:
             loadBalancerSourceRanges: [10.9.0.0/16]
           primaryPreference: {cells: [zone-a], pools: [zone-a-primary], afterSeconds: 600}
           roles:
-            - {name: app, access: owner, connection: Gateway}
+            - {name: app, access: owner, connection: Gateway, memberOf: [auditors]}
             - {name: reports, access: readOnly, connectionLimit: 5, passwordSecretRef: {name: reports, key: password}}
+            - {name: auditors, access: none, login: false}
           restoreFrom:
             cluster: former
             database: orders

@@ -21,6 +21,7 @@ spec:
           connectionSecret: {labels: {team: sales}, annotations: {example.com/copy-to: sales}}
         furtherDatabases:
         - name: git
+          initdb: {encoding: UTF8, locale: C, collation: C, icuLocale: de-DE}
           roles: [{name: git, access: owner}]
         - name: team-wiki
           extensions: [{name: hstore, version: "1.8", schema: tools}]
@@ -31,6 +32,8 @@ spec:
             connectionSecret: {labels: {team: writers}, annotations: {example.com/copy-to: writers}}
           - name: wiki-search
             access: readOnly
+            login: true
+            memberOf: [pg_read_all_settings]
             connection: Direct
             connectionLimit: 5
             passwordSecretRef: {name: wiki-search, key: password}

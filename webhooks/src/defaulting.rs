@@ -133,11 +133,15 @@ fn databases(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
     if let Some(sized) = if is_map(old, "databases") { before(old, &sizing) } else { Some("Auto") } {
         additions.set(&sizing, sized);
     }
-    // Likewise, only new databases get `connection`, because the Secrets of existing ones would change.
-    let connection = ["databases", "connection"];
-    let is_direct = !is_map(old, "databases") && Feature::DirectByDefault.is_in(revision_of(spec, old));
-    if let Some(way) = before(old, &connection).or(is_direct.then_some("Direct")) {
-        additions.set(&connection, way);
+    // Likewise, only new databases get these, because the Secrets and sessions of existing ones would change.
+    for (field, feature, default) in [
+        ("connection", Feature::DirectByDefault, "Direct"),
+        ("ownersActAs", Feature::OwnOwners, "Themselves"),
+    ] {
+        let is_due = !is_map(old, "databases") && feature.is_in(revision_of(spec, old));
+        if let Some(value) = before(old, &["databases", field]).or(is_due.then_some(default)) {
+            additions.set(&["databases", field], value);
+        }
     }
     // Only a new cluster gets a size, because not every existing volume can grow.
     let size = if old.is_null() {

@@ -33,6 +33,7 @@ mod internal_tls;
 mod kubernetes;
 mod logins;
 mod lost_instances;
+mod memberships;
 mod multigres_version;
 mod names;
 mod observability;
@@ -72,6 +73,9 @@ mod window_slips;
 mod workload_revision;
 
 use multigres_crds::v1alpha1::MultigresClusterSpec;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use multigres_crds::labels::ACKNOWLEDGE;
 
 use crate::engine::rule::{Guard, Rule};
 use crate::engine::rule_set::RuleSet;
@@ -204,6 +208,8 @@ pub const RULES: &[Rule] = &[
     logins::L02,
     further_databases::L06,
     pg_hba::L07,
+    memberships::L09,
+    memberships::L10,
 ];
 
 /// All rules about requests. They look at more than the spec.
@@ -292,3 +298,9 @@ pub(crate) const DANGERS: [&str; 8] = [
     schedules::B08.id,
     schedules::B09.id,
 ];
+
+/// The ids of the rules that the annotation of an object names.
+pub(crate) fn acknowledged(metadata: &ObjectMeta) -> impl Iterator<Item = &str> {
+    let ids = metadata.annotations.as_ref().and_then(|all| all.get(ACKNOWLEDGE));
+    ids.into_iter().flat_map(|ids| ids.split([',', ' ', '\n'])).filter(|id| !id.is_empty())
+}

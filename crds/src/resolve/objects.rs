@@ -207,9 +207,10 @@ fn each_of_database(
     f: &mut dyn FnMut(ObjectOrigin, &'static str, &str),
 ) {
     let has_units = default_database(spec).is_some();
+    let logins = || template.spec.all_roles().enumerate().filter(|(_, role)| role.can_log_in());
     if !has_units || has_default_shard(&template.spec) {
         f(ObjectOrigin::Database { database }, "Secret", &names::connection(cluster, &template.name));
-        for (role, DatabaseRole { name, .. }) in template.spec.all_roles().enumerate() {
+        for (role, DatabaseRole { name, .. }) in logins() {
             let secret = names::role_connection(cluster, &template.name, name);
             f(ObjectOrigin::Role { database, role }, "Secret", &secret);
         }
@@ -230,7 +231,7 @@ fn each_of_database(
         if has_units && !shard.is_default() {
             has_map = true;
             f(ObjectOrigin::TableGroup { database, group }, "Secret", &shard.connection());
-            for (role, DatabaseRole { name, .. }) in template.spec.all_roles().enumerate() {
+            for (role, DatabaseRole { name, .. }) in logins() {
                 f(ObjectOrigin::Role { database, role }, "Secret", &shard.role_connection(name));
             }
         }

@@ -174,6 +174,7 @@ impl ChildResolver<'_> {
                 .map(|reads| if shard.durability_policy.is_single() { port } else { reads }),
             tls: tls.is_some(),
             roles: database.spec.roles.clone(),
+            owners_act_as: self.spec.databases.as_ref().and_then(|databases| databases.owners_act_as),
             lead: None,
             shards: Vec::new(),
         }

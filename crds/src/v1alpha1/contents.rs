@@ -2,14 +2,15 @@
 
 use super::common::LocalObjectReference;
 use super::connection::Connection;
-use super::databases::{DatabaseRole, DatabaseTemplateSpec, FurtherDatabase};
+use super::databases::{DatabaseTemplateSpec, FurtherDatabase};
 use super::multi_shard::MultiShardSpec;
 use super::postgresql::Extension;
+use super::roles::{DatabaseRole, OwnersActAs};
 
 impl DatabaseTemplateSpec {
-    /// The roles of the database, followed by those of its further databases.
+    /// The roles of the database, followed by those of its further databases. Each has its first entry.
     pub fn all_roles(&self) -> impl Iterator<Item = &DatabaseRole> + Clone {
-        self.roles.iter().chain(self.further_databases.iter().flat_map(|further| &further.roles))
+        all_roles(&self.roles, &self.further_databases)
     }
 
     /// Each extension, with the name of its database if that is a further one.
@@ -32,9 +33,21 @@ impl MultiShardSpec {
         self.roles().iter().find(|own| own.name == role).and_then(|own| own.connection).or(self.connection)
     }
 
-    /// The roles of the database, followed by those of its further databases.
+    /// The roles of the database, followed by those of its further databases. Each has its first entry.
     pub fn all_roles(&self) -> impl Iterator<Item = &DatabaseRole> {
-        self.roles().iter().chain(self.further_databases.iter().flat_map(|further| &further.roles))
+        all_roles(self.roles(), &self.further_databases)
+    }
+
+    /// All entries of a role, each with the name of its database if that is a further one.
+    pub fn entries_of<'a>(&'a self, role: &str) -> impl Iterator<Item = (Option<&'a str>, &'a DatabaseRole)> {
+        let further = self.further_databases.iter().map(|it| (Some(it.name.as_str()), it.roles.as_slice()));
+        let lists = std::iter::once((None, self.roles())).chain(further);
+        lists.filter_map(move |(database, roles)| Some((database, roles.iter().find(|it| it.name == role)?)))
+    }
+
+    /// True unless the sessions of owners act as their group.
+    pub fn has_own_owners(&self) -> bool {
+        self.database_record.as_ref().and_then(|record| record.owners_act_as) == Some(OwnersActAs::Themselves)
     }
 
     /// Each extension, with the name of its database if that is a further one.
@@ -62,11 +75,21 @@ impl MultiShardSpec {
         Some(&self.direct_access.as_ref()?.tls.as_ref()?.secret_ref)
     }
 
-    /// Name of the further database that has a role.
+    /// Name of the further database that has the first entry of a role.
     pub fn further_database_of(&self, role: &str) -> Option<&str> {
-        let has_role = |further: &&FurtherDatabase| further.roles.iter().any(|own| own.name == role);
-        self.further_databases.iter().find(has_role).map(|further| further.name.as_str())
+        self.entries_of(role).next()?.0
     }
+}
+
+fn all_roles<'a>(
+    own: &'a [DatabaseRole],
+    further: &'a [FurtherDatabase],
+) -> impl Iterator<Item = &'a DatabaseRole> + Clone {
+    let others = further.iter().enumerate().flat_map(move |(index, database)| {
+        let earlier = own.iter().chain(further[..index].iter().flat_map(|it| &it.roles));
+        database.roles.iter().filter(move |role| earlier.clone().all(|it| it.name != role.name))
+    });
+    own.iter().chain(others)
 }
 
 fn all_extensions<'a>(

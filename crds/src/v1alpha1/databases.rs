@@ -8,10 +8,11 @@ use super::backup::{Backup, RestoreFrom};
 use super::common::*;
 use super::connection::{Connection, PrimaryService};
 use super::import::ImportFrom;
-use super::logins::{HbaRule, RoleAttribute, SecretMetadata};
+use super::logins::{HbaRule, SecretMetadata};
 use super::pods::*;
 use super::postgresql::{Extension, Initdb, PostgresqlSettings};
 use super::primaries::PrimaryPreference;
+use super::roles::{DatabaseRole, OwnersActAs};
 use super::unit::UnitGateway;
 use super::volumes::VolumeClaimTemplate;
 use crate::ShortString;
@@ -38,6 +39,11 @@ pub struct DatabasesSection {
     // The schema does not allow null, for the same reason.
     #[schemars(with = "Connection")]
     pub connection: Option<Connection>,
+    /// `Themselves`: the sessions of a role with `access: owner` act as that role, as in any PostgreSQL. `Group`: they act as
+    /// the group of all owners. A new cluster gets `Themselves` from `workloadRevision` 8 on. When absent: `Group`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "OwnersActAs")]
+    pub owners_act_as: Option<OwnersActAs>,
     /// Images of every database, unless it has its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub images: Option<DatabaseImages>,
@@ -201,7 +207,8 @@ pub struct FurtherDatabase {
     /// Name of the database in PostgreSQL.
     #[schemars(length(max = 63))]
     pub name: String,
-    /// Roles that can connect only to this database, each with a connection Secret.
+    /// Roles that can connect only to the databases that list them. The first entry of a role has its settings, and its
+    /// connection Secret leads to that database.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 10))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
@@ -211,6 +218,9 @@ pub struct FurtherDatabase {
     #[schemars(length(max = 50))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub extensions: Vec<Extension>,
+    /// Encoding and locale with which the operator creates this database. Cannot be changed. Default: those of the main one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub initdb: Option<Box<Initdb>>,
 }
 
 /// Connections to PostgreSQL without a gateway.
@@ -220,46 +230,6 @@ pub struct DirectAccess {
     /// it. If the gateways have a certificate, the instances restart to get it. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
-}
-
-/// A role of PostgreSQL that can log in.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct DatabaseRole {
-    /// Name of the role, unique among the databases on the same instances.
-    #[schemars(length(max = 63))]
-    pub name: String,
-    /// `owner` creates and changes tables, `readWrite` reads and writes them, and `readOnly` only reads them.
-    pub access: RoleAccess,
-    /// Attributes of the role in PostgreSQL. The owners of a database share theirs.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 3))]
-    pub attributes: Vec<RoleAttribute>,
-    /// Labels and annotations of the connection Secret of this role.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub connection_secret: Option<Box<SecretMetadata>>,
-    /// The password. Default: a random one, which only the connection Secret has.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub password_secret_ref: Option<SecretKeyReference>,
-    /// Maximum number of connections to each PostgreSQL. Poolers share them among all clients of the role. Default:
-    /// unlimited.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1, max = 10000))]
-    pub connection_limit: Option<i32>,
-    /// The server to which the connection Secret of this role leads. Default: that of the database.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub connection: Option<Connection>,
-}
-
-/// Rights of a role in its database.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
-pub enum RoleAccess {
-    Owner,
-    ReadWrite,
-    #[default]
-    ReadOnly,
 }
 
 /// The Prometheus exporter in each instance.

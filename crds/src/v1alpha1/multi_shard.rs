@@ -10,13 +10,14 @@ use serde::{Deserialize, Serialize};
 use super::backup::{Backup, RestoreClaim, RestoreFrom, RestoreRepository, S3Backup};
 use super::common::*;
 use super::connection::{Connection, PrimaryService};
-use super::databases::{DatabaseRole, FurtherDatabase, PoolType};
+use super::databases::{FurtherDatabase, PoolType};
 use super::gateway::GatewayTls;
 use super::import::{ImportFrom, ImportStatus};
 use super::logins::{HbaRule, SecretMetadata};
 use super::pods::*;
 use super::postgresql::{Extension, Initdb};
 use super::primaries::{PrimaryPreference, Switchover, SwitchoverStatus};
+use super::roles::{DatabaseRole, OwnersActAs};
 use super::status::{BackupStatus, CopyProgress, ReadSecret, RolloutStatus, Truth};
 use super::unit::{ShardAddress, Unit};
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
@@ -261,6 +262,9 @@ pub struct DatabaseRecord {
     #[schemars(length(max = 50))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub roles: Vec<DatabaseRole>,
+    /// The role as which the sessions of owners act. Default: `Group`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owners_act_as: Option<OwnersActAs>,
     /// The shard that leads the database: it runs the schedules, and generates the passwords of the roles. Absent for
     /// that shard itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]

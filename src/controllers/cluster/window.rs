@@ -159,6 +159,7 @@ fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
     let roles = roles_meanwhile(shard, wanted);
     if let Some(record) = shard.database_record.as_mut().filter(|_| wanted.database_record.is_some()) {
         record.roles = roles;
+        record.owners_act_as = wanted.database_record.as_ref().and_then(|wanted| wanted.owners_act_as);
     }
     // The first further databases wait if the instances must restart for them.
     if !shard.further_databases.is_empty() || (shard.is_direct() && shard.pods.has(Feature::PoolerRole)) {

@@ -74,6 +74,7 @@ fn the_sample_gets_only_defaults_that_it_lacks() {
         "/spec/databases/images": images,
         "/spec/databases/postgresql": {"sizing": "Auto"},
         "/spec/databases/connection": "Direct",
+        "/spec/databases/ownersActAs": "Themselves",
         "/spec/networkPolicy": {"enabled": true},
         "/spec/backup": backups(),
         "/spec/workloadRevision": revision,
@@ -109,6 +110,24 @@ fn an_update_keeps_the_revision() {
             added.map(Value::from).as_ref(),
             "{new:?} {old:?}"
         );
+    }
+}
+
+#[test]
+fn only_the_owners_of_new_clusters_become_themselves() {
+    let of = |revision: i32, databases: Value| {
+        let mut cluster = minimal();
+        (cluster["spec"]["workloadRevision"], cluster["spec"]["databases"]) = (json!(revision), databases);
+        cluster
+    };
+    for (revision, old, added) in [
+        (8, None, Some("Themselves")),
+        (7, None, None),
+        (8, Some(of(7, json!({}))), None),
+        (7, Some(of(8, json!({"ownersActAs": "Themselves"}))), Some("Themselves")),
+    ] {
+        let additions = additions(&of(revision, json!({})), old.as_ref());
+        assert_eq!(additions.get("/spec/databases/ownersActAs").and_then(Value::as_str), added, "{old:?}");
     }
 }
 

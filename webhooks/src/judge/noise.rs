@@ -7,7 +7,7 @@ use crate::document::Document;
 use crate::engine::rule_set::{Checked, RuleSet};
 use crate::knowledge::lookup::Lookup;
 use crate::report::{Warning, quote};
-use crate::rules::{DANGERS, RULES, WARNINGS};
+use crate::rules::{DANGERS, RULES, WARNINGS, acknowledged};
 
 /// The warnings about an update, without those that an update without any change would cause too. Warnings about
 /// danger to data stay.
@@ -26,11 +26,8 @@ pub(super) fn news<T: Checked>(
 
 /// The warnings without those of the rules that the object's annotation names.
 pub(super) fn unacknowledged(mut warnings: Vec<Warning>, metadata: &ObjectMeta) -> Vec<Warning> {
-    let Some(ids) = metadata.annotations.as_ref().and_then(|all| all.get(ACKNOWLEDGE)) else {
-        return warnings;
-    };
     let mut unknown = None;
-    for id in ids.split([',', ' ', '\n']).filter(|id| !id.is_empty()) {
+    for id in acknowledged(metadata) {
         match RULES.iter().chain(WARNINGS).find(|rule| rule.id.eq_ignore_ascii_case(id)) {
             Some(rule) => warnings.retain(|warning| warning.rule != Some(rule.id)),
             None => unknown = unknown.or(Some(id)),

@@ -224,13 +224,13 @@ fn place(view: &View<'_>, source: ObjectOrigin) -> (Vec<String>, FieldPath) {
 /// Like [`place`], for a role of a database.
 fn place_of_role(view: &View<'_>, database: usize, role: usize) -> (Vec<String>, FieldPath) {
     let Some(database) = view.databases.get(database) else { return (Vec::new(), FieldPath::default()) };
-    let (mut index, mut found) = (0, (Vec::new(), FieldPath::default()));
+    let (role, mut found) =
+        (database.template.spec.all_roles().nth(role), (Vec::new(), FieldPath::default()));
     Contents::of(database.template).each_role(&database.path().field("spec"), |path, other, _| {
-        if index == role {
+        if role.is_some_and(|role| std::ptr::eq(role, other)) {
             let names = ["database", database.template.name.as_str(), "role", other.name.as_str()];
             found = (names.map(str::to_owned).into(), FieldPath::from(&path.field("name")));
         }
-        index += 1;
     });
     found
 }

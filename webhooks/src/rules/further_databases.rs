@@ -1,6 +1,6 @@
 //! Rules for databases that share the instances of another one.
 
-use std::collections::HashMap;
+use std::collections::HashSet;
 
 use multigres_crds::defaults::ALL_KEYS;
 use multigres_crds::resolve::is_direct;
@@ -22,7 +22,7 @@ const NOT_DIRECT: &str =
 const SHARDED: &str = "cannot be spread over several shards; list them in a database with one shard";
 
 rule!(
-    /// Further databases need `workloadRevision` 7, direct connections and a single shard. Their names and those of all roles are unique on the instances, and no role has `replication`, with which it could read them all.
+    /// Further databases need `workloadRevision` 7, direct connections and a single shard. Their names are unique on the instances, and no role has `replication`, with which it could read them all.
     L06 = cluster: of_cluster, child: of_shard
 );
 
@@ -66,15 +66,9 @@ fn check(spec: &Path<'_>, contents: &Contents<'_>, needs: &[(bool, &str)], repor
             report.error(&path.field("name"), Reason::Duplicate, &further.name, message);
         }
     });
-    let mut homes = HashMap::new();
+    let mut listed = HashSet::new();
     contents.each_role(spec, |path, role, database| {
-        let home = *homes.entry(&role.name).or_insert(database);
-        if home != database {
-            let message =
-                format!("{} is a role of {} on the same instances; choose another name", quote(&role.name), quote(home));
-            report.error(&path.field("name"), Reason::Duplicate, &role.name, message);
-        }
-        if database != contents.name && role.connection == Some(Connection::Gateway) {
+        if listed.insert(&role.name) && database != contents.name && role.connection == Some(Connection::Gateway) {
             let message = "gateways serve only the main database; remove this field";
             report.error(&path.field("connection"), Reason::Forbidden, "", message);
         }
@@ -111,7 +105,7 @@ mod tests {
             ("L06", edit(FULL, "/spec/tableGroups/0/partitioning/shards", json!(2)), "Forbidden", ""),
             ("L06", wiki("name", json!("full")), "Duplicate", "[0].name"),
             ("L06", wiki("name", json!("postgres")), "Duplicate", "[0].name"),
-            ("L06", wiki("roles/0/name", json!("app")), "Duplicate", "[0].roles[0].name"),
+            ("C39", wiki("initdb", json!({"encoding": "LATIN1"})), "Invalid", "[0].initdb.encoding"),
             ("L06", wiki("roles/0/connection", json!("Gateway")), "Forbidden", "[0].roles[0].connection"),
             (
                 "L06",

@@ -3,7 +3,7 @@
 mod names;
 mod settings;
 
-use multigres_crds::v1alpha1::{Extension, Initdb};
+use multigres_crds::v1alpha1::{Extension, FurtherDatabase, Initdb};
 
 use self::names::{DEFAULT_LOCALE, USUAL_LOCALES, WITHOUT_ICU, plain};
 pub(super) use self::settings::Settings;
@@ -26,7 +26,7 @@ fn well_formed(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let spec = &database.template.spec;
         check(&path.field("spec"), spec.initdb.as_deref(), &spec.extensions, report);
         Contents::of(database.template).each_further(&path.field("spec"), |path, further| {
-            check(path, None, &further.extensions, report);
+            check(path, of_further(further, spec.initdb.as_deref()).as_ref(), &further.extensions, report);
         });
     });
 }
@@ -35,9 +35,18 @@ fn well_formed_in_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(spec) = cx.new.spec {
         check(&Path::new("spec"), spec.initdb.as_deref(), &spec.extensions, report);
         Contents::of_shard(spec).each_further(&Path::new("spec"), |path, further| {
-            check(path, None, &further.extensions, report);
+            check(path, of_further(further, spec.initdb.as_deref()).as_ref(), &further.extensions, report);
         });
     }
+}
+
+/// The settings of a further database that has its own, with the locales that it takes from the main one.
+fn of_further(further: &FurtherDatabase, main: Option<&Initdb>) -> Option<Initdb> {
+    let (own, main) = (further.initdb.as_deref()?.clone(), main.cloned().unwrap_or_default());
+    let is_inherited = own.locale.is_none();
+    let icu_locale = own.icu_locale.or(main.icu_locale.filter(|_| is_inherited && own.collation.is_none()));
+    let collation = own.collation.or(main.collation.filter(|_| is_inherited));
+    Some(Initdb { encoding: own.encoding, locale: own.locale.or(main.locale), collation, icu_locale })
 }
 
 fn check(spec: &Path<'_>, initdb: Option<&Initdb>, extensions: &[Extension], report: &mut Reporter<'_>) {
@@ -102,13 +111,36 @@ fn stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         return;
     };
     cx.new.each_kept_database(old, |path, database, before| {
-        let (name, path) = (&database.template.name, path.field("spec.initdb"));
-        let (was, is) = (before.template.spec.initdb.as_deref(), database.template.spec.initdb.as_deref());
-        let settings = |initdb: Option<&Initdb>| Settings::of(initdb, old.spec(), &before.template.spec);
-        if was != is && settings(was) != settings(is) && old.knows(&path) && !may_correct_database(cx, name) {
-            let message = "cannot be changed once there is data; set it back, or import the data into a new database (importFrom)";
-            report.error(&path, Reason::Forbidden, name, message);
-        }
+        let (name, spec, former) = (&database.template.name, &database.template.spec, &before.template.spec);
+        let mut compare = |path: &Path<'_>, was: Option<&Initdb>, is: Option<&Initdb>, advice: &str| {
+            let settings = |initdb: Option<&Initdb>| Settings::of(initdb, old.spec(), former);
+            if was != is
+                && settings(was) != settings(is)
+                && old.knows(path)
+                && !may_correct_database(cx, name)
+            {
+                let message = format!("cannot be changed once there is data; set it back, or {advice}");
+                report.error(path, Reason::Forbidden, name, message);
+            }
+        };
+        let (path, main) = (path.field("spec"), former.initdb.as_deref());
+        compare(
+            &path.field("initdb"),
+            main,
+            spec.initdb.as_deref(),
+            "import the data into a new database (importFrom)",
+        );
+        Contents::of(database.template).each_further(&path, |path, further| {
+            if let Some(was) = former.further_databases.iter().find(|was| was.name == further.name) {
+                let [was, is] = [was, further].map(|it| of_further(it, main).or(main.cloned()));
+                compare(
+                    &path.field("initdb"),
+                    was.as_ref(),
+                    is.as_ref(),
+                    "copy the data into a database with another name",
+                );
+            }
+        });
     });
 }
 
@@ -119,21 +151,27 @@ rule!(
 
 fn unusual_locales(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     cx.new.each_database(|_, database| {
-        let Some(initdb) = database.template.spec.initdb.as_deref() else { return };
-        let is_usual = |name: &str| USUAL_LOCALES.map(names::locale).contains(&names::locale(name));
-        if let Some(name) = initdb.locale.iter().chain(&initdb.collation).find(|name| !is_usual(name)) {
-            let advice = match USUAL_LOCALES.into_iter().find(|usual| plain(usual).starts_with(&plain(name)))
-            {
-                Some(meant) => format!("did you mean {}?", quote(meant)),
-                None => "use an image that has it, or initdb.icuLocale".to_owned(),
-            };
-            report.warn(format!("official images lack locale {}; {advice}", quote(name)));
-        }
-        if let Some(name) = initdb.icu_locale.as_ref().filter(|name| !names::has_language(name)) {
-            report.warn(format!(
-                "icuLocale {} names no language of ICU; use for example \"de-DE\"",
-                quote(name)
-            ));
+        let spec = &database.template.spec;
+        for initdb in spec
+            .initdb
+            .iter()
+            .chain(spec.further_databases.iter().filter_map(|further| further.initdb.as_ref()))
+        {
+            let is_usual = |name: &str| USUAL_LOCALES.map(names::locale).contains(&names::locale(name));
+            if let Some(name) = initdb.locale.iter().chain(&initdb.collation).find(|name| !is_usual(name)) {
+                let advice =
+                    match USUAL_LOCALES.into_iter().find(|usual| plain(usual).starts_with(&plain(name))) {
+                        Some(meant) => format!("did you mean {}?", quote(meant)),
+                        None => "use an image that has it, or initdb.icuLocale".to_owned(),
+                    };
+                report.warn(format!("official images lack locale {}; {advice}", quote(name)));
+            }
+            if let Some(name) = initdb.icu_locale.as_ref().filter(|name| !names::has_language(name)) {
+                report.warn(format!(
+                    "icuLocale {} names no language of ICU; use for example \"de-DE\"",
+                    quote(name)
+                ));
+            }
         }
     });
 }

@@ -14,6 +14,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::report::{Reason, quote};
 use crate::rules::further_databases::OLD_REVISION;
+use crate::rules::memberships::has_own_owners;
 use crate::syntax::{MAX_NAME, is_name};
 
 /// Words of `pg_hba.conf` that would be mere names here.
@@ -94,7 +95,7 @@ fn check(list: &Path<'_>, rules: &[HbaRule], revision: Option<i32>, report: &mut
 }
 
 rule!(
-    /// Roles get the access that the spec suggests. `pgHba` names listed roles and databases, admits some role, and covers gateways, where only the type `local` applies. If one owner has `bypassrls`, all have it.
+    /// Roles get the access that the spec suggests. `pgHba` names listed roles and databases, admits some role, and covers gateways, where only the type `local` applies. With `ownersActAs: Group`, all owners have `bypassrls` if one has it.
     L08 = cluster: unintended_access
 );
 
@@ -105,7 +106,9 @@ fn unintended_access(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         }
         let template = database.template;
         let of_rules = [unlisted_name(template), open_gateway(template), lockout(template)];
-        let of_owners = databases(template).map(|(_, roles)| shared_bypass(roles));
+        let of_owners = databases(template)
+            .filter(|_| !has_own_owners(cx.new.spec()))
+            .map(|(_, roles)| shared_bypass(roles));
         for warning in of_rules.into_iter().chain(of_owners).flatten() {
             report.warn(warning);
         }
@@ -135,7 +138,7 @@ fn unlisted_name(template: &DatabaseTemplate) -> Option<String> {
 }
 
 fn open_gateway(template: &DatabaseTemplate) -> Option<String> {
-    let role = template.spec.roles.iter().find(|role| {
+    let role = template.spec.roles.iter().filter(|role| role.can_log_in()).find(|role| {
         let mut own = template.spec.pg_hba.iter().filter(|rule| applies(rule, &template.name, &role.name));
         own.clone().any(|rule| rule.method == HbaMethod::Reject)
             && own.all(|rule| rule.type_ != HbaType::Local)
