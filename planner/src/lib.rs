@@ -2,12 +2,14 @@
 //! what was observed, and returns what to do.
 
 pub mod backup;
+pub mod consensus_tables;
 pub mod etcd;
 pub mod extensions;
 pub mod import;
 pub mod logins;
 pub mod password;
 pub mod roles;
+pub mod settings;
 pub mod shard;
 pub mod shell;
 pub mod succession;

@@ -4,13 +4,18 @@
 
 pub mod further;
 
+mod declared;
 mod groups;
 mod plan;
 mod protection;
 mod scram;
 
+pub use declared::Declared;
 pub use groups::ACCESS;
-pub use plan::{FoundRole, MONITOR, Membership, ROLES, RolePlan, WantedRole, plan, set_password};
+pub use plan::{
+    FoundRole, MONITOR, Membership, ROLES, RolePlan, WantedRole, plan, plan_declared, set_password,
+};
+pub(crate) use protection::block;
 pub use protection::{
     ARCHIVE_VOTES, HAS_REPLAYED, IS_NEW_COPY, POOLER, SEARCH_PATH, STILL_REPLAYING, pooler_password,
     pooler_role, protection, settings_of_superuser,

@@ -220,6 +220,12 @@ pub enum Reason {
     HasData,
     /// An instance recovers, is rewound or shuts down. The message has its progress. Nothing interrupts it while it advances.
     Recovering,
+    /// The database, or the tables in which Multigres keeps its consensus, were dropped or replaced. No failover is possible.
+    /// The operator creates the tables again if that is safe. Otherwise, run the command in the message.
+    ConsensusLost,
+    /// `ALTER SYSTEM` has given parameters other values than the spec, on the instances that the message names. Write them
+    /// into the spec, or run `ALTER SYSTEM RESET` there.
+    ParametersOverridden,
 }
 
 impl Reason {
@@ -263,6 +269,7 @@ impl Reason {
                 | Self::RestoreFailed
                 | Self::ImportFailed
                 | Self::ExtensionUnavailable
+                | Self::ConsensusLost
         )
     }
 }

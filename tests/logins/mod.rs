@@ -1,5 +1,10 @@
 //! Further databases, attributes and rules of `pg_hba.conf`, as a real PostgreSQL judges them.
 
+mod ownership;
+mod roles;
+mod tables;
+
+use std::collections::BTreeMap;
 use std::fs;
 use std::net::Ipv4Addr;
 use std::process::Command;
@@ -7,13 +12,17 @@ use std::process::Command;
 use multigres_crds::resolve;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
 use multigres_operator::build::{Build, Environment};
-use multigres_planner::logins::{FoundRole, POOLER, ROLES, RolePlan, WantedRole, further, plan, protection};
-use serde_json::{from_value, json};
+use multigres_planner::consensus_tables::concealment;
+use multigres_planner::logins::{
+    Declared, FoundRole, POOLER, ROLES, RolePlan, further, plan_declared, protection,
+};
+use serde_json::{Value, from_value, json};
 use tokio_postgres::{Client, Config, NoTls, SimpleQueryMessage};
 
 use crate::postgres::{Running, Server};
 
 const MAIN: &str = "web-shop";
+const MULTIGRES: &str = include_str!("ownership/multigres.sql");
 
 struct Instance {
     running: Running,
@@ -25,24 +34,56 @@ struct Instance {
 impl Instance {
     /// A server with the databases of the sample, and a role that the operator does not know.
     async fn start(version: &'static str) -> Option<Self> {
-        let (server, port) = (Server::new(version)?, testbed::free_port(Ipv4Addr::LOCALHOST.into()).unwrap());
-        let (running, client) = server.start(&listening(port)).await.unwrap();
-        client.batch_execute(&format!("create database \"{MAIN}\"")).await.unwrap();
         let cluster = serde_saphyr::from_str(include_str!("../samples/further-databases.yaml")).unwrap();
-        let shard = resolve::shards(&cluster).next().unwrap();
-        let instance = Self { running, server, port, shard };
-        let client = instance.login("postgres", MAIN).await.unwrap();
-        value(
-            &client,
-            "create schema multigres; alter role postgres password 'word'; create role manual login",
-        )
-        .await;
+        let mut instance = Self::plain(version, resolve::shards(&cluster).next().unwrap()).await?;
+        instance.shard.spec.further_databases[0].initdb = None;
+        let client = instance.admin().await;
+        value(&client, MULTIGRES).await;
+        converge(&client, &MultiShardSpec { further_databases: Vec::new(), ..instance.shard.spec.clone() })
+            .await;
         for database in &instance.shard.spec.further_databases {
             value(&client, &further::provide(MAIN, &database.name, false)).await;
             assert!(instance.login("manual", &database.name).await.is_none(), "a new database is closed");
         }
         converge(&client, &instance.shard.spec).await;
         Some(instance)
+    }
+
+    /// A server of a new cluster whose database has these fields.
+    async fn with(version: &'static str, fields: Value) -> Option<Self> {
+        let instance = Self::plain(version, shard("Themselves", fields)).await?;
+        value(&instance.admin().await, MULTIGRES).await;
+        converge(&instance.admin().await, &instance.shard.spec).await;
+        Some(instance)
+    }
+
+    /// A server that the operator has not touched.
+    async fn plain(version: &'static str, shard: MultiShard) -> Option<Self> {
+        let (server, port) = (Server::new(version)?, testbed::free_port(Ipv4Addr::LOCALHOST.into()).unwrap());
+        let (running, client) = server.start(&listening(port)).await.unwrap();
+        value(&client, &format!("create database \"{MAIN}\"")).await;
+        value(&client, "alter role postgres password 'word'; create role manual login").await;
+        Some(Self { running, server, port, shard })
+    }
+
+    async fn admin(&self) -> Client {
+        self.login("postgres", MAIN).await.unwrap()
+    }
+
+    /// Runs a script in which libpq leads to the main database. Returns its output, or its errors if it fails.
+    fn run(&self, role: &str, script: &str) -> Result<String, String> {
+        let mut command = Command::new("bash");
+        command.args(["-ec", script]).current_dir(self.server.host()).env("PATH", self.server.path());
+        command.envs([("PGHOST", "127.0.0.1"), ("PGUSER", role), ("PGDATABASE", MAIN), ("LC_ALL", "C")]);
+        let output = command.env("PGPORT", self.port.to_string()).output().unwrap();
+        let [printed, errors] = [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap());
+        if output.status.success() { Ok(printed) } else { Err(printed + &errors) }
+    }
+
+    /// True if a role can run statements in a database.
+    async fn can(&self, role: &str, database: &str, statements: &str) -> bool {
+        let Some(client) = self.login(role, database).await else { return false };
+        client.batch_execute(statements).await.is_ok()
     }
 
     async fn login(&self, role: &str, database: &str) -> Option<Client> {
@@ -84,22 +125,54 @@ async fn value(client: &Client, statements: &str) -> String {
     first.unwrap_or_default().to_owned()
 }
 
-/// Applies the roles. A second pass must change nothing.
-async fn converge(client: &Client, spec: &MultiShardSpec) {
-    let wanted = spec.all_roles().map(|role| WantedRole {
-        database: spec.further_database_of(&role.name),
-        ..WantedRole::of_application(role, Some("word".to_owned()))
+/// The shard of a cluster whose database has these fields.
+fn shard(owners_act_as: &str, mut fields: Value) -> MultiShard {
+    fields["pools"] = json!([{"cell": "a", "primary": {"replicas": 3}}]);
+    let databases = json!({"connection": "Direct", "ownersActAs": owners_act_as, "templates": [{"name": MAIN, "spec": fields}]});
+    let spec = json!({
+        "workloadRevision": 8, "globalTopoServer": {"rootPath": "/m"}, "cells": {"templates": [{"name": "a", "spec": {}}]},
+        "databases": databases,
     });
+    resolve::shards(&from_value(json!({"metadata": {"name": "c", "namespace": "n"}, "spec": spec})).unwrap())
+        .next()
+        .unwrap()
+}
+
+/// Applies the further databases and the roles. A second pass must change nothing.
+async fn converge(client: &Client, spec: &MultiShardSpec) {
+    let existing: BTreeMap<String, further::Found> =
+        serde_json::from_str(&value(client, &further::survey()).await).unwrap();
+    for database in &spec.further_databases {
+        let found = existing.get(&database.name);
+        if !found.is_some_and(|found| found.is_complete(&database.name)) {
+            value(client, &further::provide_listed(MAIN, database, found.is_some())).await;
+        }
+    }
+    let names: Vec<&str> = spec.further_databases.iter().map(|database| database.name.as_str()).collect();
+    for request in further::keep_rights(spec, &names) {
+        value(client, &request).await;
+    }
+    let wanted =
+        spec.all_roles().map(|role| Declared::of(spec, role, role.can_log_in().then(|| "word".to_owned())));
     let wanted: Vec<_> = wanted.collect();
     let planned = async || {
         let found: Vec<FoundRole> = serde_json::from_str(&value(client, ROLES).await).unwrap();
         // Sessions take a moment to end.
-        plan(&wanted, &found.into_iter().map(|role| FoundRole { sessions: 0, ..role }).collect::<Vec<_>>())
+        plan_declared(
+            &wanted,
+            &found.into_iter().map(|role| FoundRole { sessions: 0, ..role }).collect::<Vec<_>>(),
+        )
     };
     value(client, &planned().await.request(&protection(spec))).await;
     assert_eq!(planned().await, RolePlan::default());
-    let writes = format!("{}; select pg_current_xact_id_if_assigned() is not null", protection(spec));
-    assert_eq!(value(client, &writes).await, "f");
+    value(client, &concealment()).await;
+    for statements in [protection(spec), concealment()] {
+        assert_eq!(
+            value(client, &format!("{statements}; select pg_current_xact_id_if_assigned() is not null"))
+                .await,
+            "f"
+        );
+    }
 }
 
 #[tokio::test]
@@ -121,7 +194,8 @@ async fn each_role_reaches_only_its_own_database() {
             ("shop", &of_main[..]),
             ("manual", &of_main[..]),
             ("git", &["git"][..]),
-            ("wiki", &["team-wiki"][..]),
+            // It has `createdb`.
+            ("wiki", &["team-wiki", "postgres"][..]),
         ] {
             assert_eq!(instance.open_to(role).await, open, "{role}");
             assert_eq!(instance.passes_gateway(role).await, open.contains(&MAIN), "{role}");
@@ -165,7 +239,7 @@ async fn no_indirect_right_keeps_another_database_open() {
         value(&admin, opening).await;
         assert!(value(&admin, &further::inspect()).await.contains(&further::owner("git")));
         assert_eq!(instance.open_to("git").await, ["git"], "{opening}");
-        assert_eq!(instance.open_to("wiki").await, ["team-wiki"], "{opening}");
+        assert_eq!(instance.open_to("wiki").await, ["team-wiki", "postgres"], "{opening}");
         let owner = "select datdba::regrole from pg_database where datname = current_database()";
         assert_eq!(value(&admin, owner).await, "multigres_owner", "{opening}");
         converge(&admin, &instance.shard.spec).await;

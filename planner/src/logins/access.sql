@@ -1,5 +1,5 @@
 -- Creates the groups whose members are the roles of applications, and grants them their rights: to the tables that
--- exist, and to those that owners or the superuser create later.
+-- exist, and to those that owners or the superuser create later. `rights.sql` then replaces the superuser's part.
 set local search_path = pg_catalog, pg_temp;
 do $$
 declare
@@ -19,6 +19,7 @@ begin
     execute pg_catalog.format('grant usage on schema %s to multigres_read_only', place);
     execute pg_catalog.format('grant create on schema %s to multigres_owner', place);
     execute pg_catalog.format('grant select on all tables in schema %s to multigres_read_only', place);
+    execute pg_catalog.format('grant select on all sequences in schema %s to multigres_read_only', place);
     execute pg_catalog.format(
       'grant insert, update, delete, truncate on all tables in schema %s to multigres_read_write', place);
     execute pg_catalog.format(
@@ -30,6 +31,7 @@ grant multigres_read_only to multigres_read_write;
 grant multigres_read_write to multigres_owner;
 alter default privileges for role postgres, multigres_owner grant usage on schemas to multigres_read_only;
 alter default privileges for role postgres, multigres_owner grant select on tables to multigres_read_only;
+alter default privileges for role postgres, multigres_owner grant select on sequences to multigres_read_only;
 alter default privileges for role postgres, multigres_owner
   grant insert, update, delete, truncate on tables to multigres_read_write;
 alter default privileges for role postgres, multigres_owner

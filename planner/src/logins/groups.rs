@@ -1,5 +1,6 @@
 //! The groups from which the roles of applications have their rights.
 
+use multigres_crds::v1alpha1::RoleAccess;
 use ring::digest::{SHA256, digest};
 
 /// Statements that create the groups of applications, and grant them their rights.
@@ -8,6 +9,8 @@ pub const ACCESS: &str = include_str!("access.sql");
 pub(super) const OWNER: &str = "multigres_owner";
 /// The groups of applications: one for each kind of access, whose members have the rights of this access.
 pub(super) const GROUPS: [&str; 3] = [OWNER, "multigres_read_write", "multigres_read_only"];
+/// Group of the roles that may only connect. It is created with its first member.
+pub(super) const NO_ACCESS: &str = "multigres_no_access";
 
 /// Name of a group in a further database, or in the main one. The name of the database would be too long for it.
 pub(super) fn group_in(database: Option<&str>, group: &str) -> String {
@@ -15,4 +18,22 @@ pub(super) fn group_in(database: Option<&str>, group: &str) -> String {
     let hash = digest(&SHA256, database.as_bytes());
     let bits = hash.as_ref()[..8].iter().fold(0_u64, |bits, byte| bits << 8 | u64::from(*byte));
     format!("{group}_{bits:016x}")
+}
+
+/// The group of an access.
+pub(super) fn group(access: Option<RoleAccess>) -> &'static str {
+    let [owner, read_write, read_only] = GROUPS;
+    match access {
+        Some(RoleAccess::Owner) => owner,
+        Some(RoleAccess::ReadWrite) => read_write,
+        Some(RoleAccess::ReadOnly) => read_only,
+        None => NO_ACCESS,
+    }
+}
+
+/// Statements about the groups of the main database, for those of another one.
+pub(super) fn for_database(database: Option<&str>, statements: &str) -> String {
+    GROUPS
+        .into_iter()
+        .fold(statements.to_owned(), |text, group| text.replace(group, &group_in(database, group)))
 }

@@ -1,12 +1,16 @@
 //! Plans the statements that make the roles of a database match its spec.
 
-use multigres_crds::v1alpha1::{DatabaseRole, RoleAccess, RoleAttribute};
+mod objects;
+
+use std::collections::BTreeSet;
+
+use multigres_crds::v1alpha1::{DatabaseRole, RoleAttribute};
 use postgres_protocol::escape::{escape_identifier, escape_literal};
 use postgres_protocol::password::scram_sha_256;
 use serde::Deserialize;
 
-use super::further::elsewhere;
-use super::groups::{ACCESS, GROUPS, OWNER, group_in};
+use super::declared::Declared;
+use super::groups::{ACCESS, GROUPS, NO_ACCESS, OWNER, group, group_in};
 use super::scram::is_verifier_of;
 
 /// Query for all roles. Its result is JSON, a list of [`FoundRole`].
@@ -17,12 +21,11 @@ pub const MONITOR: &str = "multigres_monitor";
 const STATISTICS: &str = "pg_monitor";
 /// Beginning of the comment of a role that the operator manages. Only these are ever locked.
 const MANAGED: &str = "managed by multigres-operator";
-/// The attributes that a spec can give, and their names in SQL.
-const ATTRIBUTES: [(RoleAttribute, &str); 3] = [
-    (RoleAttribute::CreateDb, "createdb"),
-    (RoleAttribute::Replication, "replication"),
-    (RoleAttribute::BypassRls, "bypassrls"),
-];
+/// The attributes that a spec can give.
+const ATTRIBUTES: [&str; 5] = ["createdb", "replication", "bypassrls", "createrole", "superuser"];
+/// Words of the comment: for an owner that acts as itself, and before a role of `memberOf`.
+const ITSELF: &str = "itself";
+const IN: &str = "in ";
 
 /// A role that exists.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -77,7 +80,7 @@ pub struct WantedRole<'a> {
 impl<'a> WantedRole<'a> {
     /// A role of an application.
     pub fn of_application(role: &'a DatabaseRole, password: Option<String>) -> Self {
-        let (name, member_of) = (role.name.as_str(), group(role.access));
+        let (name, member_of) = (role.name.as_str(), group(role.rights()));
         Self {
             name,
             member_of,
@@ -99,10 +102,20 @@ impl<'a> WantedRole<'a> {
             password,
         }
     }
+}
 
-    /// Name of its group in its database.
-    fn group(&self) -> String {
-        group_in(self.database, self.member_of)
+impl<'a> From<WantedRole<'a>> for Declared<'a> {
+    fn from(role: WantedRole<'a>) -> Self {
+        Self {
+            name: role.name,
+            password: role.password,
+            places: vec![(role.database, role.member_of)],
+            attributes: role.attributes.iter().map(|attribute| attribute.as_str()).collect(),
+            member_of: &[],
+            connection_limit: role.connection_limit,
+            can_log_in: true,
+            is_itself: false,
+        }
     }
 }
 
@@ -121,39 +134,69 @@ pub struct RolePlan {
     pub waiting: Vec<String>,
 }
 
-/// Plans the changes to the roles of a database.
+/// Like [`plan_declared`], for roles with one database whose owners act as their group.
 pub fn plan(wanted: &[WantedRole<'_>], found: &[FoundRole]) -> RolePlan {
+    plan_declared(&wanted.iter().cloned().map(Declared::from).collect::<Vec<_>>(), found)
+}
+
+/// Plans the changes to the roles of a database.
+pub fn plan_declared(wanted: &[Declared<'_>], found: &[FoundRole]) -> RolePlan {
     let mut plan = RolePlan::default();
-    let exists = |name: &str| found.iter().any(|role| role.name == name);
-    let has_applications =
-        wanted.iter().any(|role| role.database.is_none() && GROUPS.contains(&role.member_of));
-    if has_applications && !GROUPS.into_iter().all(exists) {
+    let find = |name: &str| found.iter().find(|role| role.name == name);
+    let places = || wanted.iter().flat_map(|role| &role.places);
+    let has_applications = places().any(|(database, kind)| database.is_none() && GROUPS.contains(kind));
+    if has_applications && GROUPS.into_iter().any(|group| find(group).is_none()) {
         plan.statements.push(ACCESS.to_owned());
     }
+    let is_missing =
+        |database: Option<&str>| database.is_some() && find(&group_in(database, OWNER)).is_none();
+    let unused = places().filter(|&&(database, kind)| kind == NO_ACCESS && !is_missing(database));
+    let unused: BTreeSet<String> = unused.map(|&(database, kind)| group_in(database, kind)).collect();
+    plan.statements.extend(
+        unused.iter().filter(|group| find(group).is_none()).map(|group| format!("create role {group}")),
+    );
+    let mut adjusted = Vec::new();
     for role in wanted {
-        let before = found.iter().find(|found| found.name == role.name);
-        match (before, &role.password) {
-            (Some(before), _) if before.superuser => plan.refused.push(role.name.to_owned()),
-            _ if role.database.is_some() && !exists(&role.group()) => {
-                plan.waiting.push(role.name.to_owned());
-            }
-            (_, None) if !before.is_some_and(FoundRole::is_managed) => {}
-            _ => plan.adjust(role, before),
+        let before = find(role.name);
+        let is_managed = before.is_some_and(FoundRole::is_managed);
+        if before.is_some_and(|before| before.superuser && !before.was_given("superuser"))
+            && !role.attributes.contains(&"superuser")
+        {
+            plan.refused.push(role.name.to_owned());
+        } else if role.places.iter().any(|&(database, _)| is_missing(database)) {
+            plan.waiting.push(role.name.to_owned());
+        } else if is_managed || role.password.is_some() || !role.can_log_in {
+            adjusted.push((role, plan.adjust(role, before)));
         }
     }
-    // The sessions of owners act as their group, and PostgreSQL reads the attributes of that.
-    let created = (has_applications && !exists(OWNER))
+    // These come last, because the roles may be new, and may have been members the other way round.
+    for (role, kept) in &adjusted {
+        let exists =
+            |name: &str| name.starts_with("pg_") || adjusted.iter().any(|(other, _)| other.name == name);
+        let missing = role
+            .member_of
+            .iter()
+            .filter(|name| exists(name) && !kept.is_some_and(|it| it.is_member_of(name)));
+        let grant =
+            |name: &String| format!("grant {} to {}", escape_identifier(name), escape_identifier(role.name));
+        plan.statements.extend(missing.map(grant));
+    }
+    plan.share_objects(&adjusted, found);
+    // PostgreSQL reads the attributes of the group as which a session acts.
+    let created = (has_applications && find(OWNER).is_none())
         .then(|| FoundRole { name: OWNER.to_owned(), ..FoundRole::default() });
     for owners in found.iter().filter(|role| role.name.starts_with(OWNER)).chain(&created) {
-        let members = wanted.iter().filter(|role| !role.attributes.is_empty() && role.group() == owners.name);
-        let attributes: Vec<RoleAttribute> = members.flat_map(|role| role.attributes).copied().collect();
-        plan.set_attributes(&owners.name, &attributes, &owners.attributes, owners.given());
+        let members = wanted.iter().filter(|role| role.acts_as().as_ref() == Some(&owners.name));
+        let attributes: Vec<&str> = members.flat_map(|role| &role.attributes).copied().collect();
+        plan.set_attributes(&owners.name, &attributes, &[], Some(owners), owners);
     }
-    // A role that waits may still have the rights of another database.
+    // A role that waits stays only if it has no rights in another database.
     let waiting = plan.waiting.clone();
-    let is_wanted =
-        |name: &String| wanted.iter().any(|wanted| wanted.name == name) && !waiting.contains(name);
-    for role in found.iter().filter(|role| role.is_managed() && !is_wanted(&role.name)) {
+    let stays = |role: &FoundRole| {
+        let wanted = wanted.iter().find(|wanted| wanted.name == role.name);
+        wanted.is_some_and(|wanted| !waiting.contains(&role.name) || role.is_within(wanted))
+    };
+    for role in found.iter().filter(|role| role.is_managed() && !stays(role)) {
         plan.lock(role);
     }
     plan
@@ -168,8 +211,9 @@ impl RolePlan {
         statements.chain(self.afterwards.iter().map(String::as_str)).collect::<Vec<_>>().join(";\n")
     }
 
-    /// Makes a role match the spec, and creates it if it does not exist.
-    fn adjust(&mut self, role: &WantedRole<'_>, before: Option<&FoundRole>) {
+    /// Makes a role match the spec, and creates it if it does not exist. Returns the role if it keeps its groups and
+    /// attributes.
+    fn adjust<'f>(&mut self, role: &Declared<'_>, before: Option<&'f FoundRole>) -> Option<&'f FoundRole> {
         let (name, planned) = (escape_identifier(role.name), self.statements.len());
         let mut run = |statement: String| self.statements.push(statement);
         let created = FoundRole::default();
@@ -181,7 +225,9 @@ impl RolePlan {
             run(format!("comment on role {name} is {}", escape_literal(MANAGED)));
         }
         let limit = role.connection_limit.unwrap_or(-1);
-        if let Some(password) = &role.password {
+        if !role.can_log_in {
+            self.lock(found);
+        } else if let Some(password) = &role.password {
             if !found.login || found.limit != limit {
                 run(format!("alter role {name} login connection limit {limit}"));
             }
@@ -189,80 +235,88 @@ impl RolePlan {
                 run(set_password(role.name, password));
             }
         }
-        let group = role.group();
-        let has_other_access = found.memberships.iter().any(|other| {
-            other.group != group && GROUPS.into_iter().any(|kind| other.group.starts_with(kind))
-        });
-        let mut present = found.attributes.as_slice();
-        if !found.is_managed() || !found.is_member_of(&group) || has_other_access {
-            self.assign(role, before);
-            present = &[];
+        let kept = before.filter(|before| before.is_managed() && before.is_within(role));
+        match (kept, before) {
+            (None, Some(before)) => self.strip(role, before),
+            (Some(kept), _) => {
+                let former = kept.given().filter_map(|word| word.strip_prefix(IN));
+                for former in former.filter(|former| {
+                    kept.is_member_of(former) && role.member_of.iter().all(|it| it != former)
+                }) {
+                    self.statements.push(format!("revoke {} from {name} cascade", escape_identifier(former)));
+                    self.afterwards.push(end_sessions(role.name));
+                }
+            }
+            (None, None) => {}
         }
-        self.set_attributes(role.name, role.attributes, present, found.given());
+        let joined = role.groups().filter(|group| !kept.is_some_and(|kept| kept.is_member_of(group)));
+        self.statements.extend(joined.map(|group| format!("grant {group} to {name}")));
+        if kept.is_none_or(|kept| kept.was_given(ITSELF) != role.is_itself) {
+            self.statements.push(format!(
+                "alter role {name} set role to {}",
+                role.acts_as().as_deref().unwrap_or("none")
+            ));
+            self.afterwards.extend(kept.map(|_| end_sessions(role.name)));
+        }
+        let notes = role.member_of.iter().map(|name| format!("{IN}{name}"));
+        let notes: Vec<String> = role.is_itself.then(|| ITSELF.to_owned()).into_iter().chain(notes).collect();
+        self.set_attributes(role.name, &role.attributes, &notes, kept, found);
         if self.statements.len() > planned {
             let done = if before.is_none() { "created" } else { "changed" };
             self.changes.push(format!("{done} role {name}"));
         }
+        kept
     }
 
-    /// Makes a group the only source of a role's rights, apart from its own objects and grants. An existing role loses
-    /// its attributes, its other groups and its sessions.
-    fn assign(&mut self, role: &WantedRole<'_>, before: Option<&FoundRole>) {
-        let (name, group) = (escape_identifier(role.name), role.group());
-        let (is_owner, owners) = (role.member_of == OWNER, group_in(role.database, OWNER));
-        if let Some((database, before)) = role.database.zip(before)
-            && (is_owner || before.is_member_of(&owners))
-        {
-            // This comes first, because its session would wait for the locks of the others.
-            let reassign = format!("reassign owned by {name} to {owners}");
-            self.statements.insert(0, elsewhere(&[(database, reassign.as_str())]));
+    /// Takes away a role's attributes, groups and sessions. It keeps only its own objects and grants.
+    fn strip(&mut self, role: &Declared<'_>, before: &FoundRole) {
+        let name = escape_identifier(role.name);
+        self.statements
+            .push(format!("alter role {name} nocreatedb nocreaterole noreplication nobypassrls inherit"));
+        for Membership { group, grantor } in &before.memberships {
+            let by = grantor.as_deref().map(|grantor| format!(" granted by {}", escape_identifier(grantor)));
+            self.statements.push(format!(
+                "revoke {} from {name}{} cascade",
+                escape_identifier(group),
+                by.unwrap_or_default()
+            ));
         }
-        let mut run = |statement: String| self.statements.push(statement);
-        if let Some(before) = before {
-            run(format!("alter role {name} nocreatedb nocreaterole noreplication nobypassrls inherit"));
-            for Membership { group, grantor } in &before.memberships {
-                let by =
-                    grantor.as_deref().map(|grantor| format!(" granted by {}", escape_identifier(grantor)));
-                run(format!(
-                    "revoke {} from {name}{} cascade",
-                    escape_identifier(group),
-                    by.unwrap_or_default()
-                ));
+        // A former owner could otherwise still change its objects.
+        let further = role.places.iter().filter_map(|&(database, _)| database).map(Some);
+        for database in further.chain([None]) {
+            if before.is_member_of(&group_in(database, OWNER)) && !role.places.contains(&(database, OWNER)) {
+                self.reassign(database, &[role.name], &group_in(database, OWNER));
             }
-            // Objects of an owner belong to the group. Otherwise, a new owner could not change its existing ones, and
-            // a former owner still could.
-            if group == OWNER || before.is_member_of(OWNER) {
-                run(format!("reassign owned by {name} to {OWNER}"));
-            }
-            self.afterwards.push(end_sessions(role.name));
         }
-        run(format!("grant {group} to {name}"));
-        let creator = if is_owner { group.as_str() } else { "none" };
-        run(format!("alter role {name} set role to {creator}"));
+        self.afterwards.push(end_sessions(role.name));
     }
 
-    /// Gives a role its attributes. Its comment notes them, so that it loses only those that the operator has given.
+    /// Gives a role its attributes. Its comment has them and the `notes`, so that it loses only what the operator has given.
+    /// `kept` is the role if it still has its attributes.
     fn set_attributes(
         &mut self,
         role: &str,
-        wanted: &[RoleAttribute],
-        present: &[RoleAttribute],
-        given: &str,
+        wanted: &[&str],
+        notes: &[String],
+        kept: Option<&FoundRole>,
+        found: &FoundRole,
     ) {
-        let (name, mut noted) = (escape_identifier(role), String::new());
-        for (attribute, word) in ATTRIBUTES {
-            if wanted.contains(&attribute) {
-                noted.extend([", ", word]);
-                if !present.contains(&attribute) {
+        let (name, mut noted) = (escape_identifier(role), Vec::new());
+        for word in ATTRIBUTES {
+            if wanted.contains(&word) {
+                noted.push(word);
+                if !kept.is_some_and(|kept| kept.has(word)) {
                     self.statements.push(format!("alter role {name} {word}"));
                 }
-            } else if given.contains(word) {
+            } else if found.was_given(word) {
                 self.statements.push(format!("alter role {name} no{word}"));
                 self.afterwards.push(end_sessions(role));
             }
         }
-        if noted != given {
-            self.statements.push(format!("comment on role {name} is '{MANAGED}{noted}'"));
+        noted.extend(notes.iter().map(String::as_str));
+        if !found.given().eq(noted.iter().copied()) {
+            let comment = [vec![MANAGED], noted].concat().join(", ");
+            self.statements.push(format!("comment on role {name} is {}", escape_literal(&comment)));
         }
     }
 
@@ -284,9 +338,34 @@ impl FoundRole {
         self.comment.as_deref().is_some_and(|comment| comment.starts_with(MANAGED))
     }
 
-    /// The part of its comment with the attributes that the operator has given to it.
-    fn given(&self) -> &str {
-        self.comment.as_deref().and_then(|comment| comment.strip_prefix(MANAGED)).unwrap_or_default()
+    /// The words of its comment, which note what the operator has given to it.
+    fn given(&self) -> impl Iterator<Item = &str> {
+        let words = self.comment.as_deref().and_then(|comment| comment.strip_prefix(MANAGED));
+        words.unwrap_or_default().split(", ").skip(1)
+    }
+
+    fn was_given(&self, word: &str) -> bool {
+        self.given().any(|given| given == word)
+    }
+
+    fn has(&self, attribute: &str) -> bool {
+        match attribute {
+            "superuser" => self.superuser,
+            // Only its comment tells.
+            "createrole" => self.was_given(attribute),
+            _ => self.attributes.iter().any(|it| it.as_str() == attribute),
+        }
+    }
+
+    /// True if it has some of the wanted groups, and no other access.
+    fn is_within(&self, wanted: &Declared<'_>) -> bool {
+        let is_access =
+            |group: &str| GROUPS.into_iter().chain([NO_ACCESS]).any(|kind| group.starts_with(kind));
+        wanted.groups().any(|group| self.is_member_of(&group))
+            && self
+                .memberships
+                .iter()
+                .all(|it| !is_access(&it.group) || wanted.groups().any(|group| group == it.group))
     }
 
     fn is_member_of(&self, group: &str) -> bool {
@@ -306,15 +385,6 @@ fn end_sessions(role: &str) -> String {
 pub fn set_password(role: &str, password: &str) -> String {
     let verifier = escape_literal(&scram_sha_256(password.as_bytes()));
     format!("alter role {} password {verifier}", escape_identifier(role))
-}
-
-fn group(access: RoleAccess) -> &'static str {
-    let [owner, read_write, read_only] = GROUPS;
-    match access {
-        RoleAccess::Owner => owner,
-        RoleAccess::ReadWrite => read_write,
-        RoleAccess::ReadOnly => read_only,
-    }
 }
 
 #[cfg(test)]

@@ -8,6 +8,8 @@ use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 use postgres_protocol::escape::escape_literal;
 use serde_json::{Map, Value};
 
+use super::groups::{OWNER, for_database, group_in};
+
 /// The search path of the operator's own statements. Temporary objects would come first if it did not name them.
 pub const SEARCH_PATH: &str = "pg_catalog, pg_temp";
 
@@ -46,19 +48,47 @@ const SETTINGS: [(&str, &str); 14] = [
     ("idle_in_transaction_session_timeout", "0"),
 ];
 
-/// Statements that give a shard the settings of its superuser, the isolation of its databases, the role of its poolers,
-/// and its guard. They write nothing if it has these.
+/// Statements that give a shard the settings of its superuser, the isolation of its databases, the rights of its groups,
+/// the role of its poolers, and its guard. They write nothing if it has these.
 pub fn protection(shard: &MultiShardSpec) -> String {
     let of_poolers = if shard.pods.has(Feature::PoolerRole) {
         vec![pooler_role(), votes()]
     } else {
         vec![pooler_password()]
     };
-    let statements = [settings_of_superuser(&shard.parameters), block(include_str!("isolation.sql"))]
+    let statements = [settings_of_superuser(&shard.parameters), isolation(), rights(shard, None)]
         .into_iter()
         .chain(of_poolers)
         .chain(guard(shard));
     statements.collect::<Vec<_>>().join(";\n")
+}
+
+/// Statements that keep each role in its databases.
+pub(super) fn isolation() -> String {
+    [include_str!("claims.sql"), include_str!("isolation.sql")].map(block).join(";\n")
+}
+
+/// Statements that give the groups of a database their rights to new objects. They run in that database.
+pub(super) fn rights(shard: &MultiShardSpec, database: Option<&str>) -> String {
+    let as_themselves = shard.has_own_owners();
+    let code = include_str!("rights.sql").replace(":as_themselves", &as_themselves.to_string());
+    let rights = block(&for_database(database, &code));
+    // An owner that has left the database leaves its objects to the others.
+    let has_left = "pg_catalog.shobj_description(oid, 'pg_authid') ~ '^managed by multigres-operator' \
+        and not pg_catalog.has_database_privilege(oid, pg_catalog.current_database(), 'connect') \
+        and pg_catalog.to_regrole(:taker) is not null \
+        and oid in (select refobjid from pg_catalog.pg_shdepend join pg_catalog.pg_database it on it.oid = dbid \
+          where deptype = 'o' and datname = pg_catalog.current_database())";
+    if as_themselves {
+        format!("{rights};\n{}", reassign(has_left, &group_in(database, OWNER)))
+    } else {
+        rights
+    }
+}
+
+/// Statements that give a role the objects of those in `pg_authid` that meet a condition.
+pub(super) fn reassign(givers: &str, taker: &str) -> String {
+    block(&include_str!("reassign.sql").replace(":givers", givers).replace(":taker", &escape_literal(taker)))
 }
 
 /// Statements that keep the settings of a database from its superuser.
@@ -91,7 +121,7 @@ fn votes() -> String {
     block(&votes.replace(":has_replayed", HAS_REPLAYED).replace(":is_new_copy", IS_NEW_COPY))
 }
 
-pub(super) fn block(code: &str) -> String {
+pub(crate) fn block(code: &str) -> String {
     format!("set local search_path = {SEARCH_PATH};\ndo {}", escape_literal(code))
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::v1alpha1::{Extension, FurtherDatabase, MultiShard};
 use multigres_planner::extensions::{AVAILABLE, Available, Need, need};
-use multigres_planner::logins::further;
+use multigres_planner::logins::further::{self, Found};
 use multigres_planner::shard::{Pod, ShardState};
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
@@ -30,6 +30,8 @@ pub struct CheckedExtensions {
     at: Moment,
     /// The last check that read the extensions of all further databases.
     all_at: Moment,
+    /// The ids of the further databases.
+    ids: Vec<i64>,
     trouble: Option<Trouble>,
 }
 
@@ -41,6 +43,7 @@ struct Subject {
     primary_uid: String,
     are_pods_current: bool,
     is_guarded: bool,
+    has_own_owners: bool,
 }
 
 /// Gives the primary the databases and extensions of the spec. Returns the reason why one is not as the spec says.
@@ -53,6 +56,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opti
     let of = Subject {
         extensions: shard.spec.extensions.clone(),
         further: shard.spec.further_databases.clone(),
+        has_own_owners: shard.spec.has_own_owners(),
         primary_uid: primary.uid.clone(),
         are_pods_current: !state.has_work(),
         is_guarded: shard.spec.further_databases.is_empty()
@@ -65,10 +69,16 @@ pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opti
         return last.trouble.clone();
     }
     let right = last.filter(|last| last.trouble.is_none() && state.now.since(last.all_at) < FURTHER_INTERVAL);
-    let mut check = Check { shard, cx, spent: Duration::ZERO, unanswered: None };
-    let result = check.run(&of, right.is_some()).await;
+    let mut check = Check { shard, cx, spent: Duration::ZERO, unanswered: None, ids: Vec::new() };
+    let result = check.run(&of, right.as_ref().map_or(&[], |right| &right.ids)).await;
     let all_at = right.map_or(state.now, |right| right.all_at);
-    let checked = result.clone().ok().map(|trouble| CheckedExtensions { of, at: state.now, all_at, trouble });
+    let checked = result.clone().ok().map(|trouble| CheckedExtensions {
+        of,
+        at: state.now,
+        all_at,
+        ids: check.ids,
+        trouble,
+    });
     cx.memory.with(shard, |known| known.extensions = checked);
     result.unwrap_or_else(Some)
 }
@@ -86,33 +96,44 @@ struct Check<'a> {
     spent: Duration,
     /// The error of a change that got no answer. Each further one would wait as long, and delay a failover.
     unanswered: Option<String>,
+    /// The ids of the complete further databases.
+    ids: Vec<i64>,
 }
 
 impl Check<'_> {
-    /// Compares everything, except the extensions of complete further databases if all was right lately.
-    async fn run(&mut self, of: &Subject, was_right: bool) -> Result<Option<Trouble>, Trouble> {
+    /// Compares everything, except the contents of the further databases with the ids in `right`.
+    async fn run(&mut self, of: &Subject, right: &[i64]) -> Result<Option<Trouble>, Trouble> {
         let (spec, are_pods_current) = (&self.shard.spec, of.are_pods_current);
         let (mut due, mut refused) = (Vec::new(), None);
-        let mut owners: BTreeMap<String, String> = BTreeMap::new();
+        let mut existing: BTreeMap<String, Found> = BTreeMap::new();
         if !spec.further_databases.is_empty() {
-            owners = self.read(&further::inspect(), 1).await?.remove(0);
+            existing = self.read(&further::survey(), 1).await?.remove(0);
         }
-        for FurtherDatabase { name, extensions, .. } in &spec.further_databases {
-            let is_complete = owners.get(name) == Some(&further::owner(name));
-            if !(is_complete || of.is_guarded) {
+        for database in &spec.further_databases {
+            let (name, found) = (&database.name, existing.get(&database.name));
+            let complete = found.filter(|found| found.is_complete(name));
+            if complete.is_none() && !of.is_guarded {
                 let message =
                     format!("Database {} waits until the instances run workloadRevision 7.", quote(name));
                 refused = Some(Trouble::passing(Reason::DatabasePending, message));
-            } else if !is_complete
+            } else if complete.is_none()
                 && let Some(why) =
-                    self.change(further::provide(&spec.database, name, owners.contains_key(name))).await?
+                    self.change(further::provide_listed(&spec.database, database, found.is_some())).await?
             {
                 let message = format!("Database {} cannot be created: {why}.", quote(name));
                 refused = Some(Trouble::passing(Reason::DatabasePending, message));
-            } else if !(extensions.is_empty() || (is_complete && was_right)) {
-                due.push((name.as_str(), AVAILABLE));
+            } else if complete.is_none_or(|found| found.is_open && !right.contains(&found.id)) {
+                due.push(database);
             }
+            self.ids.extend(complete.filter(|found| found.is_open).map(|found| found.id));
         }
+        for request in further::keep_rights(spec, &due.iter().map(|it| it.name.as_str()).collect::<Vec<_>>())
+        {
+            let ran = topology::execute(self.shard, self.cx, request).await;
+            ran.map_err(|trouble| Trouble::passing(Reason::DatabasePending, trouble.message))?;
+        }
+        let due = due.into_iter().filter(|database| !database.extensions.is_empty());
+        let due: Vec<(&str, &str)> = due.map(|database| (database.name.as_str(), AVAILABLE)).collect();
         let mut found: BTreeMap<Option<&str>, Vec<Available>> = BTreeMap::new();
         if !spec.extensions.is_empty() {
             found.insert(None, self.read(AVAILABLE, 1).await?.remove(0));

@@ -18,8 +18,10 @@ use multigres_crds::defaults;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, Truth};
+use multigres_planner::consensus_tables::concealment;
 use multigres_planner::logins::{
-    ARCHIVE_VOTES, FoundRole, MONITOR, ROLES, RolePlan, WantedRole, is_hash, plan, protection,
+    ARCHIVE_VOTES, Declared, FoundRole, MONITOR, ROLES, RolePlan, WantedRole, is_hash, plan_declared,
+    protection,
 };
 use multigres_planner::password::StoredPassword;
 use multigres_planner::{Moment, Reason};
@@ -98,17 +100,18 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         return LoginReport::default();
     }
     let (mut wanted, mut connections, mut troubles) = (Vec::new(), Vec::new(), Vec::new());
-    let declared: Vec<DatabaseRole> = shard.spec.all_roles().cloned().collect();
-    let secrets = join_all(declared.iter().map(|role| read(shard, cx, role))).await;
+    let (declared, groups): (Vec<&DatabaseRole>, Vec<_>) =
+        shard.spec.all_roles().partition(|role| role.can_log_in());
+    wanted.extend(groups.into_iter().map(|role| Declared::of(&shard.spec, role, None)));
+    let secrets = join_all(declared.iter().map(|role| read(shard, cx, role)).collect::<Vec<_>>()).await;
     for (role, secrets) in declared.iter().zip(secrets) {
         let (password, connection) = secrets.map_err(|trouble| troubles.push(trouble)).ok().unzip();
-        let database = shard.spec.further_database_of(&role.name);
-        wanted.push(WantedRole { database, ..WantedRole::of_application(role, password) });
+        wanted.push(Declared::of(&shard.spec, role, password));
         connections.push(connection.flatten());
     }
     if shard.spec.has_monitor() {
         let password = passwords::of_exporter(shard, cx).await.map_err(|trouble| troubles.push(trouble));
-        wanted.push(WantedRole::of_exporter(password.ok()));
+        wanted.push(WantedRole::of_exporter(password.ok()).into());
     }
     let with_hash = wanted.iter().find(|role| role.password.as_deref().is_some_and(is_hash));
     cx.memory.with(shard, |known| known.role_with_hash = with_hash.map(|role| role.name.to_owned()));
@@ -126,7 +129,8 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     } else {
         change(shard, cx, &wanted, &protection).await
     };
-    let plan = match changed {
+    // The tables are hidden afterwards, because some roles may read them.
+    let plan = match topology::execute(shard, cx, concealment()).await.and(changed) {
         Ok(plan) => plan,
         Err(trouble) => return LoginReport { roles: None, troubles: [troubles, vec![trouble]].concat() },
     };
@@ -146,7 +150,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     troubles.extend(unwritten);
     if !plan.refused.is_empty() {
         let message = format!(
-            "Role {} is a superuser. Choose another name, or run `alter role` with `nosuperuser`.",
+            "Role {} is a superuser. Give it that attribute in the spec, choose another name, or run `alter role` with `nosuperuser`.",
             plan.refused.iter().map(|role| quote(role)).collect::<Vec<_>>().join(", ")
         );
         troubles.push(Trouble::lasting(Reason::RolesRefused, message));
@@ -163,8 +167,8 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
 }
 
 /// Names of the roles that can log in. A role whose password cannot be read now counts if it could log in before.
-fn able_to_log_in(wanted: &[WantedRole<'_>], before: &[String]) -> BTreeSet<String> {
-    let is_able = |wanted: &&WantedRole<'_>| {
+fn able_to_log_in(wanted: &[Declared<'_>], before: &[String]) -> BTreeSet<String> {
+    let is_able = |wanted: &&Declared<'_>| {
         wanted.password.is_some() || before.iter().any(|before| before == wanted.name)
     };
     wanted.iter().filter(is_able).map(|wanted| wanted.name.to_owned()).collect()
@@ -176,7 +180,7 @@ async fn write_secrets(
     shard: &MultiShard,
     cx: &Context,
     record: &DatabaseRecord,
-    wanted: &mut [WantedRole<'_>],
+    wanted: &mut [Declared<'_>],
 ) -> Vec<Trouble> {
     let (mut troubles, authority) = (Vec::new(), cx.memory.authority(shard));
     for wanted in wanted {
@@ -195,9 +199,9 @@ async fn write_secrets(
 /// Names of the Secrets of roles: the connection Secret of each application, the source of its password, and the
 /// Secret of the exporter.
 fn secrets_of(shard: &MultiShard) -> Vec<String> {
-    let connections =
-        shard.spec.all_roles().map(|role| shard.spec.published_as().role_connection(&role.name));
-    let passwords = shard.spec.all_roles().filter_map(|role| passwords::source(shard, role));
+    let logins = || shard.spec.all_roles().filter(|role| role.can_log_in());
+    let connections = logins().map(|role| shard.spec.published_as().role_connection(&role.name));
+    let passwords = logins().filter_map(|role| passwords::source(shard, role));
     let monitor = shard.spec.has_monitor().then(|| shard.spec.names().monitor());
     connections.chain(passwords).chain(monitor).collect()
 }
@@ -218,7 +222,7 @@ async fn read(
 async fn change(
     shard: &MultiShard,
     cx: &Context,
-    wanted: &[WantedRole<'_>],
+    wanted: &[Declared<'_>],
     protection: &str,
 ) -> Result<RolePlan, Trouble> {
     let found = topology::execute(shard, cx, format!("{ROLES};\n{protection}")).await?.unwrap_or_default();
@@ -228,7 +232,7 @@ async fn change(
         // Roles of applications are not removed from a shard that no longer has the record.
         found.retain(|role| role.name == MONITOR);
     }
-    let plan = plan(wanted, &found);
+    let plan = plan_declared(wanted, &found);
     if !plan.statements.is_empty() {
         // The plan may give the database an owner, from which the superuser needs more protection.
         topology::execute(shard, cx, plan.request(protection)).await?;
@@ -245,7 +249,7 @@ async fn change(
 fn digest(
     shard: &MultiShard,
     record: &DatabaseRecord,
-    wanted: &[WantedRole<'_>],
+    wanted: &[Declared<'_>],
     connections: &[Option<SecretData>],
     protection: &str,
     authority: Option<&str>,
@@ -305,7 +309,7 @@ mod tests {
         let passwords = [Some("a"), Some("b"), None, None].map(|password| password.map(str::to_owned));
         let wanted = roles.iter().zip(passwords);
         let wanted: Vec<_> =
-            wanted.map(|(role, password)| WantedRole::of_application(role, password)).collect();
+            wanted.map(|(role, password)| WantedRole::of_application(role, password).into()).collect();
         let names = able_to_log_in(&wanted, &["known", "silent", "removed"].map(str::to_owned));
         assert_eq!(names.into_iter().collect::<Vec<_>>(), ["known", "new", "silent"]);
     }

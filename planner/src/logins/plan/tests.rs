@@ -1,3 +1,5 @@
+use multigres_crds::v1alpha1::RoleAccess;
+
 use super::*;
 
 fn role(name: &str, access: RoleAccess) -> DatabaseRole {
@@ -89,25 +91,29 @@ fn only_differing_settings_are_changed() {
 
 #[test]
 fn a_role_with_another_access_loses_its_rights_and_sessions() {
-    const OWNED: &str = "reassign owned by \"app\" to multigres_owner";
+    let owned = crate::logins::protection::reassign("rolname in ('app')", OWNER);
     let accesses = [RoleAccess::Owner, RoleAccess::ReadWrite, RoleAccess::ReadOnly];
     for (before, after) in accesses.into_iter().flat_map(|before| accesses.map(|after| (before, after))) {
-        let plan = planned(&role("app", after), Some("secret"), &with_groups(&[found("app", group(before))]));
+        let plan =
+            planned(&role("app", after), Some("secret"), &with_groups(&[found("app", group(Some(before)))]));
         if before == after {
             assert_eq!(plan, RolePlan::default());
             continue;
         }
         // The Secret of a leaked password may have been deleted.
-        assert_eq!(planned(&role("app", after), None, &with_groups(&[found("app", group(before))])), plan);
+        assert_eq!(
+            planned(&role("app", after), None, &with_groups(&[found("app", group(Some(before)))])),
+            plan
+        );
         let request = plan.request("further");
         let (transaction, afterwards) = request.split_once("further;\ncommit;\n").unwrap();
         assert_eq!(afterwards, end_sessions("app"));
         assert!(
-            transaction.contains(&format!("revoke \"{}\" from \"app\" cascade", group(before))),
+            transaction.contains(&format!("revoke \"{}\" from \"app\" cascade", group(Some(before)))),
             "{request}"
         );
-        assert!(transaction.contains(&format!("grant {} to \"app\"", group(after))), "{request}");
-        assert_eq!(transaction.contains(OWNED), [before, after].contains(&RoleAccess::Owner), "{request}");
+        assert!(transaction.contains(&format!("grant {} to \"app\"", group(Some(after)))), "{request}");
+        assert_eq!(transaction.contains(&owned), [before, after].contains(&RoleAccess::Owner), "{request}");
         assert_eq!(transaction.contains("set role to none"), after != RoleAccess::Owner, "{request}");
     }
 }
