@@ -94,6 +94,10 @@ pub enum EventReason {
     PasswordChanged,
     /// Roles for applications or for the PostgreSQL exporter were changed in PostgreSQL.
     RolesChanged,
+    /// Settings that guard data, or that let the poolers connect, were changed in PostgreSQL, and were set back.
+    SettingsRestored,
+    /// The tables in which Multigres keeps its consensus were lost, and were created again.
+    ConsensusRebuilt,
     /// The certificate of a gateway, or that of all components, was changed, so the pods are replaced.
     CertificateRenewed,
     /// The credentials of the bucket with the backups were changed.

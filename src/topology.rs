@@ -11,6 +11,7 @@ pub mod desired;
 pub mod proto;
 
 mod access;
+mod administration;
 mod announcement;
 mod backups;
 mod client;
@@ -46,6 +47,7 @@ pub(crate) mod testing;
 mod votes;
 
 pub use access::{Access, Client};
+pub use administration::{Finding, Inspection};
 pub use backups::{Archiver, BackupOrder, Backups, Coverage, Recheck, Run, SurveyOrder};
 pub use client::{Mode, Topology};
 pub use consensus::{Consensus, POSTPONED};

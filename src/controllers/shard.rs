@@ -3,6 +3,7 @@
 pub mod restore;
 
 mod act;
+mod administration;
 mod backups;
 mod certificates;
 mod drill;
@@ -47,6 +48,7 @@ impl Child for MultiShard {
     async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Self::Findings, Report) {
         let mut seen = observe::observe(self, cx, pass.built).await;
         let mut decision = cx.memory.with(self, |known| decide(&mut seen.state, &mut known.planner));
+        decision.action.take_if(|_| administration::is_lost(self, cx));
         // These come first, because clients wait, and because the action may end the primary.
         routes::hurry(self, cx, &seen.state.roles, seen.asked).await;
         primary::watch(self, cx, &seen.state.roles).await;

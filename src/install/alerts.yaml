@@ -188,6 +188,9 @@
     RolesRefused: |-
       The role does not get its declared password, rights or connection Secret. **If it is a superuser, it stays one.**
       The database serves.
+    ConsensusLost: |-
+      **No failover is possible**, and the operator replaces no pod. If the database was dropped, its data is only in the
+      backups, until they expire.
     TopologyRefused: |-
       While etcd or a pooler refuses the operator, its elections, repairs, rollouts and backups can fail, and the
       Service of the primary may not follow a failover.

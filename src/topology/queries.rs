@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::join_all;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::roles::PoolerId;
 
@@ -14,7 +13,7 @@ use super::{Access, Client, Error};
 use crate::times::BOUND;
 
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
-const TRANSACTION: Duration = Duration::from_secs(15);
+pub(super) const TRANSACTION: Duration = Duration::from_secs(15);
 
 /// Statements of the superuser.
 #[async_trait]
@@ -72,7 +71,7 @@ impl Access {
 
     /// Ends sessions of direct clients that have taken the reserved connections of an instance. Returns their number.
     pub async fn free_reserve(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<u32, Error> {
-        let pooler = self.pooler(pooler).await?.with_own_role(shard.pods.has(Feature::PoolerRole));
+        let pooler = self.pooler_of(shard, pooler).await?;
         Ok(sql::ask(&pooler, include_str!("free_reserve.sql")).await?.parse().unwrap_or_default())
     }
 

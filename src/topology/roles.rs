@@ -3,6 +3,7 @@
 //! Pure. The registrations are not enough: a recreated old primary registers as a primary, although there is another
 //! one. The consensus decides, and every pooler knows the part of it that is stored in its PostgreSQL.
 
+mod lost_rule;
 mod observed;
 mod vacancy;
 
@@ -11,6 +12,7 @@ use std::collections::BTreeMap;
 use multigres_crds::v1alpha1::{DurabilityPolicy, Truth};
 use multigres_planner::roles::{PoolerId, PoolerState, Role, Roles};
 
+pub use self::lost_rule::lost_rule;
 use self::observed::term;
 pub use self::observed::{ObservedPooler, half_promoted};
 pub use self::vacancy::{OPERATOR, ballots, newest_rule, vacancy, with_third_voter};
@@ -148,7 +150,7 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
             is_lost: observed.is_unreachable && observed.is_missing(),
             is_reader,
             is_astray,
-            streaming: observed.streams() && !is_astray,
+            streaming: observed.streams() && !is_astray && !observed.is_paused(),
             replayed: observed.replayed().to_owned(),
             is_behind: leader.is_some_and(|leader| observed.is_behind(leader)),
             in_cohort: cohort.contains(&id),

@@ -210,7 +210,7 @@ async fn replayed_position(standby: &Pooler) -> Option<Position> {
 }
 
 /// Sets the synchronous standbys before a promotion. A pooler that was the primary before wrongly believes that they are set.
-async fn require_standbys(next: CohortLeader<'_>, policy: DurabilityPolicy) -> Result<(), Error> {
+pub(super) async fn require_standbys(next: CohortLeader<'_>, policy: DurabilityPolicy) -> Result<(), Error> {
     let own = next.pooler.id.clone().unwrap_or_default();
     let members = next.rule.cohort_members.iter().filter(|id| policy.is_met_in(1) || id.cell != own.cell);
     let names: Vec<_> = members.map(|id| format!("\"{}_{}\"", id.cell, id.name)).collect();

@@ -9,6 +9,7 @@ use multigres_planner::Moment;
 use multigres_planner::shard::{PrimaryRoute, ReadRoutes, ShardMemory};
 use tokio_util::task::TaskTracker;
 
+use super::administration::Inspected;
 use super::backups::memory::Backups;
 use super::extensions::CheckedExtensions;
 use super::gateway_connections::Lost;
@@ -50,6 +51,7 @@ pub(super) struct Remembered {
     pub role_with_hash: Option<String>,
     pub lost: Lost,
     pub readings: Readings,
+    pub inspected: Inspected,
     pub primary: Primary,
     pub joined: Joined,
     pub collations: Option<Collations>,

@@ -15,7 +15,7 @@ use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
 use super::observe::Seen;
 use super::upkeep::Done;
-use super::{Context, backups, import, notices, work};
+use super::{Context, administration, backups, import, notices, work};
 use crate::controllers::child::{Report, StatusParts, startup_secrets};
 use crate::controllers::runtime::intervals::{POLL_INTERVAL, fast_poll};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
@@ -26,12 +26,15 @@ pub async fn report(
     shard: &MultiShard,
     cx: &Context,
     Seen { mut state, pods, rewritten: containers, .. }: Seen,
-    decision: Decision,
+    mut decision: Decision,
     Done { restore, import, logins, extensions, initialized, backups }: Done,
 ) -> (Option<MultiShardStatus>, Report) {
     // A pooler without a record was not asked, and may be the primary.
     if !decision.unregistered.is_empty() && state.roles.primary.is_none() {
         state.roles.serving_writes = Truth::Unknown;
+    }
+    if administration::is_dropped(shard, cx) {
+        (state.roles.serving_writes, decision.proven_roles) = (Truth::False, None);
     }
     let (roles, expected) = (&state.roles, state.pod_names());
     let ready = state.pods.iter().filter(|pod| pod.ready).count();
@@ -60,7 +63,9 @@ pub async fn report(
         restore.trouble,
         extensions,
     ];
-    let troubles: Vec<Trouble> = troubles.into_iter().flatten().chain(logins.troubles).collect();
+    let (harm, overridden) = administration::follow(shard, cx, &state);
+    let troubles: Vec<Trouble> =
+        harm.into_iter().chain(troubles.into_iter().flatten()).chain(logins.troubles).collect();
     // No watch reports that the shard gets a primary, or that a standby follows it.
     let is_changing = match (serving.met, following.met) {
         (Truth::True, Truth::True) => false,
@@ -89,12 +94,17 @@ pub async fn report(
         awaits: work::follow(shard, cx, &state)
             .or(stuck)
             .or_else(|| wait.map(|wait| (wait.reason(), wait.to_string()))),
-        conditions: [rewritten(&containers).filter(|_| !state.is_paused), restore.condition, backed_up]
-            .into_iter()
-            .flatten()
-            .chain(import.as_ref().map(import::condition))
-            .chain(notices)
-            .collect(),
+        conditions: [
+            rewritten(&containers).filter(|_| !state.is_paused),
+            restore.condition,
+            backed_up,
+            overridden,
+        ]
+        .into_iter()
+        .flatten()
+        .chain(import.as_ref().map(import::condition))
+        .chain(notices)
+        .collect(),
         next_poll: polls.then(|| if is_busy { fast_poll(decision.without_primary) } else { POLL_INTERVAL }),
     };
     let before = shard.status.clone().unwrap_or_default();

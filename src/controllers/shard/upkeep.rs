@@ -6,7 +6,7 @@ use multigres_planner::shard::{Decision, ShardState};
 use super::backups::{self, BackupReport};
 use super::logins::{self, LoginReport};
 use super::restore::RestoreReport;
-use super::{Context, act, extensions, gateway_connections, import, reserve};
+use super::{Context, act, administration, extensions, gateway_connections, import, reserve};
 use crate::build::Manifest;
 use crate::controllers::child::{Pass, volumes};
 use crate::controllers::lost_topology::register_poolers;
@@ -38,7 +38,8 @@ pub async fn of_database(
     reserve::keep_free(shard, cx, state).await;
     act::deregister(shard, cx, state, &decision.departures).await;
     pass.result.troubles.extend(register_poolers(shard, cx, &decision.unregistered).await.err());
-    let (extensions, logins) = if import::is_unfinished(import.as_ref()) {
+    let (extensions, logins) = if import::is_unfinished(import.as_ref()) || administration::is_lost(shard, cx)
+    {
         Default::default()
     } else {
         (extensions::apply(shard, cx, state).await, logins::apply(shard, cx, &state.roles).await)

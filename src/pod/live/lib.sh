@@ -52,6 +52,21 @@ has_line() {
     return 1
 }
 
+# Makes the server read the file $1, if that exists.
+include() {
+    line="include_if_exists = '$1'"
+    has_line "$PGDATA/postgresql.conf" -xF "$line" || printf '\n%s\n' "$line" >>"$PGDATA/postgresql.conf"
+}
+
+# Keeps the synchronous standbys in a file that `ALTER SYSTEM` does not change.
+save_synchronous_standbys() {
+    setting="^synchronous_standby_names = '[^']"
+    has_line "$PGDATA/postgresql.auto.conf" "$setting" || return 0
+    grep "$setting" "$PGDATA/postgresql.auto.conf" >"$SYNCHRONOUS.new"
+    sync "$SYNCHRONOUS.new"
+    mv "$SYNCHRONOUS.new" "$SYNCHRONOUS"
+}
+
 # Prints the values of the lines of `pg_controldata` with these names.
 control() (
     lines=$NEWLINE$(LC_ALL=C pg_controldata "$PGDATA") || unknown 'the control file'

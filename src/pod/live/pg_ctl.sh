@@ -42,11 +42,6 @@ needed_limits() {
     done
 }
 
-include() {
-    line="include_if_exists = '$1'"
-    has_line "$PGDATA/postgresql.conf" -xF "$line" || printf '\n%s\n' "$line" >>"$PGDATA/postgresql.conf"
-}
-
 # The password file has only the role of the present pooler, which may be another one than before.
 follow_as_the_pooler() {
     role=$(cut -d : -f 4 "$PASSWORDS" 2>/dev/null) || return 0
@@ -154,6 +149,8 @@ if [ "$1" = start ]; then
         set -- "$@" -o "-c restart_after_crash=off"
     fi
 
+    # After `ALTER SYSTEM RESET ALL`, the server would discard its WAL.
+    [ ! -e "$INITIALIZED" ] || set -- "$@" -o "-c archive_mode=on"
     push="pgbackrest --stanza=multigres --config=$BACKUP_SETTINGS archive-push"
     [ -z "${WAL_PROCESSES:-}" ] || set -- "$@" -o "-c 'archive_command=sh $directory/archive_wal.sh %p $push'"
 

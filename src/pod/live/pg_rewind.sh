@@ -60,16 +60,6 @@ check_source() {
     exit
 }
 
-# After a rewind, the pooler resets the synchronous standbys, but still believes that they are set. So it would not set them
-# for its next promotion, and commits would have one copy. `pg_ctl` makes them the default.
-save_synchronous_standbys() {
-    setting="^synchronous_standby_names = '[^']"
-    has_line "$PGDATA/postgresql.auto.conf" "$setting" || return 0
-    grep "$setting" "$PGDATA/postgresql.auto.conf" >"$SYNCHRONOUS.new"
-    sync "$SYNCHRONOUS.new"
-    mv "$SYNCHRONOUS.new" "$SYNCHRONOUS"
-}
-
 # Copies the WAL after the position $1 of timeline $2, and leaves a notice for the operator.
 keep_wal() {
     directory=$DISCARDED_WAL/$(date -u +%Y%m%dT%H%M%SZ)
@@ -143,6 +133,8 @@ case " $* " in
 *) is_dry= ;;
 esac
 if [ -e "$PARTLY_REWOUND" ] || has_process pg_rewind; then refuse "an earlier rewind is still running, or was aborted"; fi
+# After a rewind, the pooler resets the synchronous standbys, but still believes that they are set. So it would not set them
+# for its next promotion, and commits would have one copy. `pg_ctl` makes them the default.
 save_synchronous_standbys
 if [ -n "${POOLER_ROLE:-}" ]; then
     # pgctld passes the password with which it was started.

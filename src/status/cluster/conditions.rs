@@ -60,7 +60,7 @@ pub(super) fn cluster_conditions(
             .map(|(reason, message)| ConditionState::new(type_, true, reason, message))
     };
     conditions.extend(
-        [CERTIFICATE_EXPIRING, VERSION_MISMATCH, COLLATION_CHANGED, PASSWORD_IS_HASH]
+        [CERTIFICATE_EXPIRING, VERSION_MISMATCH, COLLATION_CHANGED, PASSWORD_IS_HASH, PARAMETERS_OVERRIDDEN]
             .into_iter()
             .filter_map(notice),
     );

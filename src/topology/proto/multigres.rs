@@ -207,6 +207,9 @@ pub struct StandbyReplicationStatus {
     /// Position up to which PostgreSQL has replayed WAL.
     #[prost(string, tag = "1")]
     pub last_replay_lsn: ::prost::alloc::string::String,
+    /// True if the replay is paused, by a superuser or because a limit is lower than that of the primary.
+    #[prost(bool, tag = "3")]
+    pub is_wal_replay_paused: bool,
     /// The configured primary. Absent if the standby is configured to follow nobody.
     #[prost(message, optional, tag = "7")]
     pub primary_conn_info: ::core::option::Option<PrimaryConnInfo>,

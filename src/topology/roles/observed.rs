@@ -128,6 +128,12 @@ impl ObservedPooler {
         replication.is_some_and(|replication| replication.wal_receiver_status == "streaming")
     }
 
+    /// True if it replays no WAL, although it may receive and acknowledge it.
+    pub(super) fn is_paused(&self) -> bool {
+        let replication = self.status().and_then(|status| status.replication_status.as_ref());
+        replication.is_some_and(|replication| replication.is_wal_replay_paused)
+    }
+
     /// Position up to which a standby has replayed WAL. Empty if unknown.
     pub fn replayed(&self) -> &str {
         let replication = self.status().and_then(|status| status.replication_status.as_ref());

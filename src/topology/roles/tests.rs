@@ -11,6 +11,7 @@ use super::super::proto::multigres::{
 use super::super::registered::Pooler;
 use super::*;
 
+mod lost_rules;
 mod promises;
 mod vacancies;
 
@@ -290,6 +291,15 @@ fn members_have_joined_if_they_stream_and_are_in_the_cohort() {
     assert_eq!(roles.primary_cell(), Some("zone1"));
     assert_eq!(roles.members["pod-a"].role, Some(Role::Primary));
     assert_eq!(roles.members["pod-b"].role, Some(Role::Standby));
+}
+
+#[test]
+fn a_standby_with_paused_replay_has_not_joined_although_it_acknowledges() {
+    let paused = with_status(says("b", "a", 3, 1), |status| {
+        status.replication_status.as_mut().unwrap().is_wal_replay_paused = true;
+    });
+    let roles = roles(&[says("a", "a", 3, 1), paused], [], AtLeast2);
+    assert_eq!((roles.has_joined("pod-b"), roles.serving_writes), (false, True));
 }
 
 #[test]

@@ -39,7 +39,7 @@ const TOOLS: [(&str, &str); 7] = [
         "pgbench, with each protocol",
         r#"for mode in simple extended prepared; do pgbench -n -t 20 -c 2 -M $mode "$URI"; done"#,
     ),
-    ("`pg_dump --table`", r#"pg_dump --table=journal "$URI" | grep '^COPY public.journal'"#),
+    ("`pg_dump`", r#"pg_dump "$URI" | grep '^COPY public.journal'"#),
     (
         "`pg_recvlogical`",
         r#"pg_recvlogical -d "$URI" -S changes --create-slot; pg_recvlogical -d "$URI" -S changes --drop-slot"#,

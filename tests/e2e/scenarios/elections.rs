@@ -199,7 +199,7 @@ pub async fn a_busy_successor_takes_over(bench: &mut Bench) -> anyhow::Result<()
 
 /// A promotion that ends after its caller has given up leaves a rule whose term no pooler tells the gateways.
 pub async fn an_unannounced_term_is_replaced(bench: &mut Bench) -> anyhow::Result<()> {
-    const NEXT: &str = "update multigres.current_rule set coordinator_term = coordinator_term + 1 returning coordinator_term";
+    const NEXT: &str = "set multigres.maintenance = on; update multigres.current_rule set coordinator_term = coordinator_term + 1 returning coordinator_term";
     let trial = Trial::begin(bench, "a term that the gateways do not know").await?;
     let term = trial.sql(Primary, NEXT).await?;
     trial.until_true(First, &format!("select coordinator_term > {term} from multigres.current_rule")).await?;

@@ -1,5 +1,6 @@
 //! The list of all scenarios, in the order in which they run. `tests/tiers.txt` selects the short ones.
 
+mod administration;
 mod backups;
 mod boundary;
 mod bringup;
@@ -74,6 +75,7 @@ pub struct Scenario {
 /// The namespaces in which scenarios create clusters.
 pub fn namespaces() -> impl Iterator<Item = &'static str> {
     let own = [
+        administration::NAMESPACE,
         boundary::NAMESPACE,
         cell_etcd::NAMESPACE,
         elections::NAMESPACE,
@@ -212,6 +214,10 @@ pub const SCENARIOS: &[Scenario] = &[
         privileges::an_owner_gets_only_what_it_declares,
         "An owner shadows the names in the operator's SQL"
     ),
+    scenario!(
+        administration::restores_and_settings_stop_no_failover,
+        "Foreign dumps are restored, and settings reset"
+    ),
     scenario!(boundary::another_namespace_changes_nothing, "A cluster of another namespace names this etcd"),
     scenario!(renewal::clients_get_a_renewed_certificate, "The certificate of a gateway is renewed"),
     scenario!(reads::standbys_serve_reads, "Clients read from standbys"),
@@ -254,6 +260,7 @@ pub const SCENARIOS: &[Scenario] = &[
         "A point in time is restored into another database"
     ),
     scenario!(further_databases::many_databases_share_two_instances, "21 databases on two instances"),
+    scenario!(administration::a_dropped_database_gets_its_consensus_back, "A superuser drops the database"),
     scenario!(restore::a_damaged_backup_is_found, "Drills find damaged backups"),
     scenario!(restore::every_target_is_restored, "Every kind of restore target"),
     scenario!(

@@ -1,0 +1,183 @@
+//! Reads and repairs what the administration of PostgreSQL can break: stored settings, and the tables of the consensus.
+
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
+use multigres_planner::consensus_tables::reconstruction;
+use multigres_planner::roles::PoolerId;
+use multigres_planner::settings::STANDBYS;
+use postgres_protocol::escape::escape_identifier;
+use serde::Deserialize;
+
+use super::cohort::CohortLeader;
+use super::observe::observe_poolers;
+use super::queries::TRANSACTION;
+use super::registered::Pooler;
+use super::roles::lost_rule;
+use super::term::require_standbys;
+use super::{Access, Error, sql};
+
+/// The number and the primary of the stored rule, and whether the operator has hidden its table.
+const RULE: &str = "select (select pg_catalog.json_build_array(coordinator_term, leader_subterm, coalesce(leader_id, ''), \
+    exists (select from pg_catalog.pg_depend where objid = it.tableoid and deptype = 'e')) from multigres.current_rule it limit 1)";
+
+/// The result of an inspection.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Finding {
+    /// PostgreSQL runs, but does not have the main database.
+    NoDatabase,
+    /// PostgreSQL has answered.
+    Answer(Inspection),
+}
+
+/// The state of an instance. See `inspection.sql`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
+pub struct Inspection {
+    /// The values of `ALTER SYSTEM`.
+    pub stored: StringMap,
+    kept_standbys: String,
+    includes_kept: bool,
+    /// False if it was started without `archive_mode`.
+    pub is_archiving: bool,
+    /// True unless it recovers.
+    pub is_primary: bool,
+    /// True if its replay is paused.
+    pub is_paused: bool,
+    /// False if its database allows no new connections.
+    pub is_open: bool,
+    has_tables: bool,
+    /// The result of [`RULE`], on a primary.
+    #[serde(skip)]
+    rule: Option<(i64, i64, String, bool)>,
+}
+
+impl Inspection {
+    /// True if it lacks the rule, or is a primary with that of a dump. `known` is the rule that it was seen with before.
+    pub fn lacks_rule<'p>(
+        &self,
+        known: Option<(i64, i64)>,
+        mut poolers: impl Iterator<Item = &'p PoolerId>,
+    ) -> bool {
+        if !self.is_primary {
+            return !self.has_tables;
+        }
+        self.rule.as_ref().is_none_or(|(term, subterm, leader, is_hidden)| {
+            let is_foreign =
+                !is_hidden && *term > 0 && !poolers.any(|id| *leader == format!("{}_{}", id.cell, id.name));
+            is_foreign || Some((*term, *subterm)) < known
+        })
+    }
+
+    /// True if a primary would have other synchronous standbys after `ALTER SYSTEM RESET`.
+    pub fn may_lose_standbys(&self) -> bool {
+        let names = self.stored.get(STANDBYS).filter(|names| self.is_primary && !names.is_empty());
+        names.is_some_and(|names| !(self.includes_kept && self.kept_standbys.contains(&format!("'{names}'"))))
+    }
+}
+
+impl Access {
+    /// A pooler that is asked with its own role, if it has one.
+    pub(super) async fn pooler_of(&self, shard: &MultiShardSpec, id: &PoolerId) -> Result<Pooler, Error> {
+        Ok(self.pooler(id).await?.with_own_role(shard.pods.has(Feature::PoolerRole)))
+    }
+
+    /// Inspects an instance. None if it does not answer.
+    pub async fn inspect(&self, shard: &MultiShardSpec, id: &PoolerId) -> Option<Finding> {
+        let pooler = self.pooler_of(shard, id).await.ok()?;
+        let answer = match sql::ask(&pooler, include_str!("inspection.sql")).await {
+            Ok(answer) => answer,
+            Err(error) => {
+                let dropped = format!("database \"{}\" does not exist", shard.database);
+                return error.why().contains(&dropped).then_some(Finding::NoDatabase);
+            }
+        };
+        let mut found: Inspection = serde_json::from_str(&answer).ok()?;
+        if found.is_primary && found.has_tables {
+            found.rule = serde_json::from_str(&sql::ask(&pooler, RULE).await.ok()?).ok();
+        }
+        Some(Finding::Answer(found))
+    }
+
+    /// Runs statements of `ALTER SYSTEM` on an instance, and makes them take effect.
+    pub async fn alter_system(
+        &self,
+        shard: &MultiShardSpec,
+        id: &PoolerId,
+        statements: &[&str],
+    ) -> Result<(), Error> {
+        let pooler = self.pooler_of(shard, id).await?;
+        for statement in statements.iter().chain(&["select pg_catalog.pg_reload_conf()"]) {
+            sql::ask(&pooler, statement).await?;
+        }
+        Ok(())
+    }
+
+    /// Makes the synchronous standbys of a primary its default, which `ALTER SYSTEM` cannot remove.
+    pub async fn keep_standbys(&self, id: &PoolerId) -> Result<(), Error> {
+        let script = concat!(
+            include_str!("../pod/live/lib.sh"),
+            "save_synchronous_standbys && include \"$SYNCHRONOUS\""
+        );
+        sql::shell(&self.pooler(id).await?, &format!("set -e\n{script}"), "../synchronous.out")
+            .await
+            .map(drop)
+    }
+
+    /// Allows connections to the main database again. Its pooler still has some.
+    pub async fn open_database(&self, shard: &MultiShardSpec, id: &PoolerId) -> Result<(), Error> {
+        let statement =
+            format!("alter database {} allow_connections true", escape_identifier(&shard.database));
+        sql::ask(&self.pooler_of(shard, id).await?, &statement).await.map(drop)
+    }
+
+    /// Creates the tables of the consensus again. The inner error says why that is not safe.
+    pub async fn rebuild_tables(
+        &self,
+        shard: &MultiShardSpec,
+        voters: usize,
+    ) -> Result<Result<(), &'static str>, Error> {
+        let (poolers, policy) = (observe_poolers(self, shard).await?, shard.durability_policy);
+        let (primary, rule) = match lost_rule(&poolers, voters) {
+            Ok((primary, rule)) => (primary.record(), rule),
+            Err(why) => return Ok(Err(why)),
+        };
+        if !policy.is_single() {
+            // The pooler may have taken them from the rule of a dump.
+            require_standbys(CohortLeader { pooler: primary, rule: &rule }, policy).await?;
+        }
+        let number = rule.rule_number.unwrap_or_default();
+        let cohort: Vec<PoolerId> = rule.cohort_members.into_iter().map(PoolerId::from).collect();
+        let id = PoolerId::from(rule.leader_id.unwrap_or_default());
+        let statements =
+            reconstruction((number.coordinator_term, number.leader_subterm), &id, &cohort, policy);
+        sql::in_session(primary, None, statements, TRANSACTION).await.map(|_| Ok(()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_missing_outdated_or_foreign_rule_is_lost() {
+        let own = [PoolerId { cell: "a".to_owned(), name: "0".to_owned() }];
+        for (rule, expected) in [
+            (Some((3, 1, "a_0", false)), false),
+            (Some((4, 0, "a_0", true)), false),
+            // The former primary of a promotion that has not written its rule yet.
+            (Some((3, 1, "b_7", true)), false),
+            (Some((9, 0, "b_7", false)), true),
+            (Some((3, 0, "a_0", true)), true),
+            (None, true),
+        ] {
+            let rule =
+                rule.map(|(term, subterm, leader, is_hidden)| (term, subterm, leader.to_owned(), is_hidden));
+            let found = Inspection { is_primary: true, rule, ..Inspection::default() };
+            assert_eq!(found.lacks_rule(Some((3, 1)), own.iter()), expected, "{found:?}");
+            assert!(
+                !Inspection { is_primary: false, has_tables: true, ..found }
+                    .lacks_rule(Some((3, 1)), own.iter())
+            );
+        }
+    }
+}

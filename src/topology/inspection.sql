@@ -1,0 +1,13 @@
+-- The state of an instance that a superuser or an owner can change.
+select pg_catalog.json_build_object(
+  'stored', (select coalesce(pg_catalog.json_object_agg(pg_catalog.lower(name), setting order by seqno), '{}')
+    from pg_catalog.pg_file_settings where sourcefile like '%/postgresql.auto.conf' and name is not null),
+  'kept_standbys', coalesce(pg_catalog.pg_read_file('../synchronous.conf', 0, 8192, true), ''),
+  'includes_kept', pg_catalog.strpos(pg_catalog.pg_read_file('postgresql.conf'), '/synchronous.conf') > 0,
+  'is_archiving', pg_catalog.current_setting('archive_mode') <> 'off',
+  'is_primary', not pg_catalog.pg_is_in_recovery(),
+  'is_paused', case when pg_catalog.pg_is_in_recovery() then pg_catalog.pg_is_wal_replay_paused() else false end,
+  'is_open', (select datallowconn from pg_catalog.pg_database where datname = pg_catalog.current_database()),
+  'has_tables', (select pg_catalog.count(*) = 3 from pg_catalog.pg_class
+    join pg_catalog.pg_authid on pg_authid.oid = relowner and rolsuper
+    where relnamespace = pg_catalog.to_regnamespace('multigres') and relname in ('current_rule', 'heartbeat', 'rule_history')))
