@@ -351,6 +351,13 @@ spec:
                     - shard
                     - tableGroup
                     type: object
+                  ownersActAs:
+                    description: "The role as which the sessions of owners act. Default: `Group`."
+                    enum:
+                    - Themselves
+                    - Group
+                    nullable: true
+                    type: string
                   port:
                     description: Port of the gateway in the connection Secret.
                     format: int32
@@ -367,25 +374,30 @@ spec:
                   roles:
                     description: Roles for applications.
                     items:
-                      description: A role of PostgreSQL that can log in.
+                      description: A role of PostgreSQL.
                       properties:
                         access:
-                          description: "`owner` creates and changes tables, `readWrite` reads and writes them, and `readOnly` only reads them."
+                          description: |-
+                            `owner` creates and changes tables, `readWrite` reads and writes them, and `readOnly` only reads them. `none` has only
+                            the rights that you grant.
                           enum:
                           - owner
                           - readWrite
                           - readOnly
+                          - none
                           type: string
                         attributes:
-                          description: Attributes of the role in PostgreSQL. The owners of a database share theirs.
+                          description: Attributes of the role in PostgreSQL. `superuser` needs an acknowledgment; see docs/logins.md.
                           items:
                             description: An attribute of a role.
                             enum:
                             - createdb
                             - replication
                             - bypassrls
+                            - createrole
+                            - superuser
                             type: string
-                          maxItems: 3
+                          maxItems: 5
                           type: array
                         connection:
                           description: "The server to which the connection Secret of this role leads. Default: that of the database."
@@ -420,8 +432,19 @@ spec:
                               maxProperties: 64
                               type: object
                           type: object
+                        login:
+                          description: "If false, the role has no password and no connection Secret. Default: true."
+                          nullable: true
+                          type: boolean
+                        memberOf:
+                          description: "Roles whose rights this one has too: listed ones, or predefined ones such as `pg_monitor`."
+                          items:
+                            maxLength: 63
+                            type: string
+                          maxItems: 20
+                          type: array
                         name:
-                          description: Name of the role, unique among the databases on the same instances.
+                          description: Name of the role. Entries with the same name in several databases of the same instances are one role.
                           maxLength: 63
                           type: string
                         passwordSecretRef:
@@ -604,32 +627,68 @@ spec:
                       x-kubernetes-list-map-keys:
                       - name
                       x-kubernetes-list-type: map
+                    initdb:
+                      description: "Encoding and locale with which the operator creates this database. Cannot be changed. Default: those of the main one."
+                      nullable: true
+                      properties:
+                        collation:
+                          description: "The locale by which text is sorted (`LC_COLLATE`). Default: `locale`."
+                          maxLength: 63
+                          minLength: 1
+                          nullable: true
+                          type: string
+                        encoding:
+                          description: "The encoding, for example `LATIN1`. Default: `UTF8`."
+                          maxLength: 32
+                          minLength: 1
+                          nullable: true
+                          type: string
+                        icuLocale:
+                          description: Sorts and classifies text with ICU, for example by `de-DE`. This needs no locale in the image.
+                          maxLength: 63
+                          minLength: 1
+                          nullable: true
+                          type: string
+                        locale:
+                          description: "A locale of the PostgreSQL image, for example `C`. Default: that of the image, usually `en_US.utf8`."
+                          maxLength: 63
+                          minLength: 1
+                          nullable: true
+                          type: string
+                      type: object
                     name:
                       description: Name of the database in PostgreSQL.
                       maxLength: 63
                       type: string
                     roles:
-                      description: Roles that can connect only to this database, each with a connection Secret.
+                      description: |-
+                        Roles that can connect only to the databases that list them. The first entry of a role has its settings, and its
+                        connection Secret leads to that database.
                       items:
-                        description: A role of PostgreSQL that can log in.
+                        description: A role of PostgreSQL.
                         properties:
                           access:
-                            description: "`owner` creates and changes tables, `readWrite` reads and writes them, and `readOnly` only reads them."
+                            description: |-
+                              `owner` creates and changes tables, `readWrite` reads and writes them, and `readOnly` only reads them. `none` has only
+                              the rights that you grant.
                             enum:
                             - owner
                             - readWrite
                             - readOnly
+                            - none
                             type: string
                           attributes:
-                            description: Attributes of the role in PostgreSQL. The owners of a database share theirs.
+                            description: Attributes of the role in PostgreSQL. `superuser` needs an acknowledgment; see docs/logins.md.
                             items:
                               description: An attribute of a role.
                               enum:
                               - createdb
                               - replication
                               - bypassrls
+                              - createrole
+                              - superuser
                               type: string
-                            maxItems: 3
+                            maxItems: 5
                             type: array
                           connection:
                             description: "The server to which the connection Secret of this role leads. Default: that of the database."
@@ -664,8 +723,19 @@ spec:
                                 maxProperties: 64
                                 type: object
                             type: object
+                          login:
+                            description: "If false, the role has no password and no connection Secret. Default: true."
+                            nullable: true
+                            type: boolean
+                          memberOf:
+                            description: "Roles whose rights this one has too: listed ones, or predefined ones such as `pg_monitor`."
+                            items:
+                              maxLength: 63
+                              type: string
+                            maxItems: 20
+                            type: array
                           name:
-                            description: Name of the role, unique among the databases on the same instances.
+                            description: Name of the role. Entries with the same name in several databases of the same instances are one role.
                             maxLength: 63
                             type: string
                           passwordSecretRef:
