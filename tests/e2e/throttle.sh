@@ -1,13 +1,16 @@
 #!/usr/bin/env bash
 # Runs on a test node, and slows down the processes with a word that matches $1, so that they write about $2 bytes per second.
+# A recovery need not write, so its reads count too, and each gets three times as many bytes.
 # Prints a line when it has found new workers. When its input ends, they run freely again.
 set -u
 
-# Sets $bytes to what the workers have written.
+# Sets $bytes to what the workers of the pattern $1 have moved.
 count() {
     bytes=0
     for pid in "${workers[@]}"; do
-        { read -r _ && read -r _ written && bytes=$((bytes + written)); } <"/proc/$pid/io"
+        { read -r _ fetched && read -r _ written; } <"/proc/$pid/io" || continue
+        [[ $1 != postgres* ]] || written=$(((fetched + written) / 3 / ${#workers[@]}))
+        bytes=$((bytes + written))
     done
 }
 
@@ -32,7 +35,7 @@ while pause 0.05; do
     [ "${#workers[@]}" != 0 ] || { known='' && continue; }
     kill -s STOP "${workers[@]}"
     last=$bytes
-    count
+    count "$1"
     # The short-lived children of a server have its name.
     if [ -z "$known" ] || ((bytes < last)); then
         before=$bytes since=$SECONDS ran=$SECONDS
