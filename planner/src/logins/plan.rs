@@ -301,10 +301,10 @@ impl RolePlan {
         kept: Option<&FoundRole>,
         found: &FoundRole,
     ) {
-        let (name, mut noted) = (escape_identifier(role), Vec::new());
+        let (name, mut words) = (escape_identifier(role), Vec::new());
         for word in ATTRIBUTES {
             if wanted.contains(&word) {
-                noted.push(word);
+                words.push(word);
                 if !kept.is_some_and(|kept| kept.has(word)) {
                     self.statements.push(format!("alter role {name} {word}"));
                 }
@@ -313,9 +313,9 @@ impl RolePlan {
                 self.afterwards.push(end_sessions(role));
             }
         }
-        noted.extend(notes.iter().map(String::as_str));
-        if !found.given().eq(noted.iter().copied()) {
-            let comment = [vec![MANAGED], noted].concat().join(", ");
+        words.extend(notes.iter().map(String::as_str));
+        if !found.given().eq(words.iter().copied()) {
+            let comment = [vec![MANAGED], words].concat().join(", ");
             self.statements.push(format!("comment on role {name} is {}", escape_literal(&comment)));
         }
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use kube::{Resource, ResourceExt};
-use multigres_crds::v1alpha1::{DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster};
+use multigres_crds::v1alpha1::{DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster, OwnersActAs};
 use multigres_crds::{defaults, resolve};
 use multigres_webhooks::report::quote;
 use serde_json::{Value, json};
@@ -91,6 +91,8 @@ pub fn manifest(
     spec.switchover = None;
     let databases = spec.databases.get_or_insert_default();
     databases.templates.retain(|template| template.name == database);
+    // The data may rely on this, and a new cluster has another default.
+    databases.owners_act_as.get_or_insert(OwnersActAs::Group);
     // Admission stores the only database of the new cluster here.
     let default_database = databases.default_database.take();
     let has_units = default_database.is_some();

@@ -12,7 +12,7 @@ check() { echo "== $1"; }
 dump() { pg_dump --no-acl "$@" | grep -v '^--\|^\\\|^$'; }
 
 check 'its identity'
-sql 'select current_user, session_user, current_schemas(false), pg_has_role(datdba, $$usage$$) from pg_database where datname = current_database()'
+sql "select current_user, session_user, current_schemas(false), pg_has_role(datdba, 'usage') from pg_database where datname = current_database()"
 
 check 'each kind of object'
 psql -Xq -v ON_ERROR_STOP=1 <<'SQL'

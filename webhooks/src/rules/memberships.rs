@@ -197,7 +197,8 @@ mod tests {
             edit("/spec/databases", "/ownersActAs", json!(acts_as)),
             edit(SHORT, "/spec/images", json!({"postgres": "postgres:16.4"})),
             edit(SHORT, "/spec/roles", roles),
-            edit(SHORT, "/spec/furtherDatabases", json!([{"name": "wiki", "roles": of_wiki}])),
+            edit(SHORT, "/spec/furtherDatabases", json!([{"name": "wiki"}])),
+            edit(SHORT, "/spec/furtherDatabases/0/roles", of_wiki),
         ]
     }
 
