@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use serde_json::json;
@@ -34,8 +34,9 @@ pub async fn a_large_busy_database_heals(bench: &mut Bench) -> anyhow::Result<()
     for _ in 0..10 {
         cluster.local_sql(&first, BALLAST).await?;
     }
+    let size = cluster.local_sql(&first, "select pg_database_size(current_database())").await?;
     let bytes: u64 =
-        cluster.local_sql(&first, "select pg_database_size(current_database())").await?.trim().parse()?;
+        size.split_whitespace().find_map(|word| word.parse().ok()).context("psql shows no size")?;
     bench.report.note(&format!("the database has {} MiB", bytes >> 20));
     ensure!(bytes >= 5 << 30, "the database is too small");
     let (copied, mut rounds) = (copies(&cluster).await?, 0);
