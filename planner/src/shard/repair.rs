@@ -208,7 +208,12 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState, steps: &Steps) {
     }
     losses.restarted.retain(|pod, at| {
         let has_helped = shard.roles.members.get(pod).is_some_and(PoolerState::is_up_to_date);
-        now.since(*at) < if has_helped { LOST_AFTER } else { RESTART_AGAIN }
+        // After a long shutdown or rewind, another restart would always come before the volume is replaced.
+        let absence = shard.living(pod).and_then(|pod| losses.absences.get(&pod.uid));
+        let is_on_its_way = shard.may_recreate
+            && shard.pod_names().contains(pod)
+            && absence.is_none_or(|absence| now.since(absence.since) < RESTART_AGAIN);
+        if has_helped { now.since(*at) < LOST_AFTER } else { now.since(*at) < RESTART_AGAIN || is_on_its_way }
     });
     let lost = losses.lost(shard).map(|(pod, _)| pod.name.clone());
     losses.in_place.update(shard, lost.as_deref());

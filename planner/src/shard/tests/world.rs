@@ -72,6 +72,10 @@ struct World {
     backup: Option<(Slot, u64)>,
     /// The instance that is being rewound, and the second at which this ends.
     rewind: Option<(Slot, u64)>,
+    /// The second at which the last rewind began.
+    rewound_at: u64,
+    /// Seconds that the size of the database adds to each rewind, copy and shutdown.
+    size: u64,
     is_topology_down: bool,
     is_forced: bool,
     is_growing: bool,
@@ -137,6 +141,8 @@ struct Instance {
     terminating: bool,
     /// True if its node is down, so that it does not finish terminating.
     stuck: bool,
+    /// The second at which its shutdown ends.
+    shutdown: Option<u64>,
     /// True if the serving containers run.
     alive: bool,
     /// True if its pooler has connections to a running PostgreSQL.
@@ -201,9 +207,9 @@ impl World {
                 break;
             }
             self.follow_advice();
-            if self.pods.values().any(|pod| pod.recovery.is_some_and(|(_, end)| end > self.now + 3600)) {
-                self.now += 3600;
-            }
+            let ends = self.pods.values().flat_map(|pod| [pod.recovery.map(|(_, end)| end), pod.shutdown]);
+            let end = ends.flatten().chain(self.rewind.map(|(_, end)| end)).max().unwrap_or(0);
+            self.now += end.saturating_sub(self.now + 60) * 7 / 8;
             self.happen(&Event::Run { passes: 1, seconds: 15, progress: true });
             self.happen(&Event::Run { passes: 1, seconds: 15, progress: true });
         }

@@ -52,6 +52,8 @@ pub enum Event {
     Crash(usize),
     /// Like that, and its recovery takes this many seconds.
     CrashUnderLoad(usize, u64),
+    /// From now on, each rewind, copy and shutdown takes this many seconds more.
+    Fill(u64),
     /// PostgreSQL of a pod ends, and its pooler does not start it again.
     Hang(usize),
     /// The pooler of a pod deadlocks.
@@ -117,6 +119,7 @@ fn event() -> impl Strategy<Value = Event> {
     let instances = prop_oneof![
         2 => pod().prop_map(Event::Crash),
         1 => (pod(), 0..17).prop_map(|(pod, bits)| Event::CrashUnderLoad(pod, 1_u64 << bits)),
+        1 => (0..17).prop_map(|bits| Event::Fill(1_u64 << bits)),
         2 => pod().prop_map(Event::Hang),
         1 => pod().prop_map(Event::Deadlock),
         1 => pod().prop_map(Event::LoseNode),
@@ -215,6 +218,7 @@ impl World {
                     volume.unreplayed = seconds;
                 }
             }
+            Event::Fill(seconds) => self.size = seconds,
             Event::Hang(pod) => self.hurt(pod, |pod| pod.hangs = true),
             Event::Deadlock(pod) => self.hurt(pod, |pod| (pod.hangs, pod.is_locked_up) = (true, true)),
             Event::LoseNode(pod) => {

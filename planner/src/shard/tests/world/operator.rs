@@ -151,14 +151,14 @@ impl World {
     }
 
     pub fn pass(&mut self) {
-        for pod in self.pods.values() {
-            let measured = |(began, _): (u64, u64)| Work::Measured {
-                step: began.cast_signed(),
-                mark: self.now.cast_signed(),
-            };
+        for (slot, pod) in &self.pods {
+            let rewind = self.rewind.filter(|(rewound, _)| rewound == slot && !pod.is_locked_up);
+            let began = pod.recovery.map(|(began, _)| began).or(rewind.map(|_| self.rewound_at));
+            let measured =
+                |began: u64| Work::Measured { step: began.cast_signed(), mark: self.now.cast_signed() };
             self.memory.note_work(
                 &pod.uid,
-                pod.recovery.map_or(Work::Idle, measured),
+                began.map_or(Work::Idle, measured),
                 Moment(Duration::from_secs(self.now)),
             );
         }
@@ -214,11 +214,14 @@ impl World {
                 self.cohort.remove(&slot_of(pod));
                 self.end_promises();
             }
-            Action::Rewind(pod) => self.rewind = Some((slot_of(pod), self.now + REWIND)),
+            Action::Rewind(pod) => {
+                (self.rewind, self.rewound_at) =
+                    (Some((slot_of(pod), self.now + REWIND + self.size)), self.now);
+            }
             Action::Recreate { pod, .. } => {
                 self.cohort.remove(&slot_of(pod));
                 self.replicate();
-                self.volumes.insert(slot_of(pod), Volume::default());
+                self.volumes.insert(slot_of(pod), Volume { unreplayed: self.size, ..Volume::default() });
                 self.doom(slot_of(pod));
             }
             Action::ChangePassword => {

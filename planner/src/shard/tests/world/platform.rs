@@ -48,7 +48,7 @@ impl World {
         if !self.pods.contains_key(&slot) {
             self.made += 1;
             self.wasted += usize::from(self.template != Template::Works);
-            self.volumes.entry(slot).or_default();
+            self.volumes.entry(slot).or_insert(Volume { unreplayed: self.size, ..Volume::default() });
             self.pods.insert(
                 slot,
                 Instance {
@@ -67,7 +67,7 @@ impl World {
         let stays = slot.1 < set.replicas.or(set.desired.map(|_| i32::MAX)).unwrap_or(0);
         pod.exporter = pod.template != Template::NoExporter;
         if pod.terminating {
-            if !pod.stuck {
+            if !pod.stuck && *pod.shutdown.get_or_insert(self.now + self.size) <= self.now {
                 self.pods.remove(&slot);
                 self.volumes.retain(|other, _| stays || *other != slot);
             }
