@@ -33,10 +33,14 @@ const COPIED: &str = "stat -c %Y /data/copied";
 
 /// A trial in which the instances have more WAL after their last checkpoint than `wal_keep_size`.
 async fn loaded<'a>(bench: &'a mut Bench, what: &str) -> anyhow::Result<Trial<'a>> {
+    loaded_with(bench, what, 160_000).await
+}
+
+async fn loaded_with<'a>(bench: &'a mut Bench, what: &str, rows: u32) -> anyhow::Result<Trial<'a>> {
     const ARCHIVED: &str = "select count(*) = 0 from pg_ls_archive_statusdir() where name like '%.ready'";
     let trial = Trial::begin(bench, what).await?;
     for statement in
-        ["alter system set max_wal_size = '4GB'", "select pg_reload_conf()", "checkpoint", &bulk(160_000)]
+        ["alter system set max_wal_size = '4GB'", "select pg_reload_conf()", "checkpoint", &bulk(rows)]
     {
         trial.sql(Primary, statement).await?;
     }
@@ -114,7 +118,8 @@ pub async fn a_start_needs_nobody(bench: &mut Bench) -> anyhow::Result<()> {
 }
 
 pub async fn a_slow_start_is_not_interrupted(bench: &mut Bench) -> anyhow::Result<()> {
-    let trial = loaded(bench, "a slow start").await?;
+    // The throttled recovery replays 2 MB per second.
+    let trial = loaded_with(bench, "a slow start", 300_000).await?;
     tokio::try_join!(slowly(&trial, RECOVERY, SLOW), trial.run(&[Crash(First)]))?;
     unload(trial).await
 }
