@@ -12,11 +12,11 @@ use super::report_pauses;
 use crate::bench::Bench;
 use crate::soak;
 
-/// Each round has a seed of its own, so `SEED` and `REPEATS=1` repeat any of them.
+/// Each round has a seed of its own, so `SEED` and `REPEATS=1` repeat any of them. Odd ones have a bulk load.
 pub async fn combined_faults_lose_no_write(bench: &mut Bench) -> anyhow::Result<()> {
     let clients = Trial::begin(bench, "clients start").await?.clients().await?;
     for seed in (soak::first_seed()..).take(soak::rounds(3)) {
-        let steps = draw(&mut StdRng::seed_from_u64(seed.try_into()?));
+        let steps = draw(&mut StdRng::seed_from_u64(seed.try_into()?), seed % 2 == 1);
         let round = format!("SEED={seed}: {steps:?}");
         bench.report.note(&round);
         let trial = Trial::begin(bench, &format!("combined faults, SEED={seed}")).await?;
@@ -31,7 +31,7 @@ pub async fn combined_faults_lose_no_write(bench: &mut Bench) -> anyhow::Result<
     Ok(())
 }
 
-fn draw(random: &mut StdRng) -> Vec<Step> {
+fn draw(random: &mut StdRng, is_loaded: bool) -> Vec<Step> {
     let mut standbys = [Voter::First, Voter::Second];
     standbys.shuffle(random);
     // The cluster still takes writes with all of these.
@@ -77,7 +77,7 @@ fn draw(random: &mut StdRng) -> Vec<Step> {
         steps.push(Step::Unpause);
     }
     steps.push(Step::Writes);
-    steps.splice(calm..calm, random.random_bool(0.5).then_some(Step::Load));
+    steps.splice(calm..calm, is_loaded.then_some(Step::Load));
     steps
 }
 
