@@ -87,7 +87,8 @@ fn code(error: &kube::Error) -> u16 {
 async fn the_proxy_passes_requests_and_injects_network_faults() {
     let bench = Bench::start().await;
     let maps = bench.maps();
-    let mut events = maps.watch(&WatchParams::default(), "0").await.unwrap().boxed();
+    // A bookmark could be on its way when the network stalls.
+    let mut events = maps.watch(&WatchParams::default().disable_bookmarks(), "0").await.unwrap().boxed();
     create(&maps, "passed").await.unwrap();
     while next_name(&mut events).await != "passed" {}
 
