@@ -731,6 +731,10 @@ spec:
                               type: string
                             maxItems: 4
                             type: array
+                          growUpTo:
+                            description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                            nullable: true
+                            x-kubernetes-int-or-string: true
                           resources:
                             description: The size of the volume.
                             properties:
@@ -1680,6 +1684,10 @@ spec:
                                             type: string
                                           maxItems: 4
                                           type: array
+                                        growUpTo:
+                                          description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                                          nullable: true
+                                          x-kubernetes-int-or-string: true
                                         resources:
                                           description: The size of the volume.
                                           properties:
@@ -1887,8 +1895,8 @@ spec:
                         additionalProperties:
                           type: string
                         description: |-
-                          Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change restarts the instances one at
-                          a time.
+                          Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change is reloaded if PostgreSQL
+                          can do so. Otherwise, and before `workloadRevision` 8, it restarts the instances one at a time.
                         maxProperties: 128
                         type: object
                       sizing:
@@ -1966,6 +1974,10 @@ spec:
                                             type: string
                                           maxItems: 4
                                           type: array
+                                        growUpTo:
+                                          description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                                          nullable: true
+                                          x-kubernetes-int-or-string: true
                                         resources:
                                           description: The size of the volume.
                                           properties:
@@ -2643,7 +2655,7 @@ spec:
                             pgHba:
                               description: |-
                                 Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
-                                password is enough. A change restarts the instances one at a time.
+                                password is enough. A change applies to new sessions. Before `workloadRevision` 8, it restarts the instances.
                               items:
                                 description: A rule of `pg_hba.conf`.
                                 properties:
@@ -2717,6 +2729,10 @@ spec:
                                               type: string
                                             maxItems: 4
                                             type: array
+                                          growUpTo:
+                                            description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                                            nullable: true
+                                            x-kubernetes-int-or-string: true
                                           resources:
                                             description: The size of the volume.
                                             properties:
@@ -3418,6 +3434,10 @@ spec:
                                               type: string
                                             maxItems: 4
                                             type: array
+                                          growUpTo:
+                                            description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                                            nullable: true
+                                            x-kubernetes-int-or-string: true
                                           resources:
                                             description: The size of the volume.
                                             properties:
@@ -4144,8 +4164,8 @@ spec:
                                   additionalProperties:
                                     type: string
                                   description: |-
-                                    Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change restarts the instances one at
-                                    a time.
+                                    Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change is reloaded if PostgreSQL
+                                    can do so. Otherwise, and before `workloadRevision` 8, it restarts the instances one at a time.
                                   maxProperties: 128
                                   type: object
                                 sizing:
@@ -4525,6 +4545,10 @@ spec:
                                                     type: string
                                                   maxItems: 4
                                                   type: array
+                                                growUpTo:
+                                                  description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                                                  nullable: true
+                                                  x-kubernetes-int-or-string: true
                                                 resources:
                                                   description: The size of the volume.
                                                   properties:
@@ -5324,6 +5348,10 @@ spec:
                               type: string
                             maxItems: 4
                             type: array
+                          growUpTo:
+                            description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                            nullable: true
+                            x-kubernetes-int-or-string: true
                           resources:
                             description: The size of the volume.
                             properties:
@@ -7168,6 +7196,12 @@ spec:
                       - "False"
                       - Unknown
                       type: string
+                    logicalSlots:
+                      description: The logical replication slots of its primaries, at most 100. They are lost when another instance becomes the primary.
+                      items:
+                        type: string
+                      maxItems: 100
+                      type: array
                     readyInstances:
                       description: Number of instances whose PostgreSQL accepts connections.
                       format: int32
@@ -7653,6 +7687,10 @@ spec:
                       type: string
                     maxItems: 4
                     type: array
+                  growUpTo:
+                    description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                    nullable: true
+                    x-kubernetes-int-or-string: true
                   resources:
                     description: The size of the volume.
                     properties:
@@ -12194,6 +12232,10 @@ spec:
                               type: string
                             maxItems: 4
                             type: array
+                          growUpTo:
+                            description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                            nullable: true
+                            x-kubernetes-int-or-string: true
                           resources:
                             description: The size of the volume.
                             properties:
@@ -13073,7 +13115,7 @@ spec:
               pgHba:
                 description: |-
                   Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
-                  password is enough. A change restarts the instances one at a time.
+                  password is enough. A change applies to new sessions. Before `workloadRevision` 8, it restarts the instances.
                 items:
                   description: A rule of `pg_hba.conf`.
                   properties:
@@ -13382,6 +13424,10 @@ spec:
                             type: string
                           maxItems: 4
                           type: array
+                        growUpTo:
+                          description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                          nullable: true
+                          x-kubernetes-int-or-string: true
                         resources:
                           description: The size of the volume.
                           properties:
@@ -14505,6 +14551,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              configuration:
+                description: Digest of the parameters and the rules for logins that all instances were last seen with.
+                nullable: true
+                type: string
               copies:
                 additionalProperties:
                   description: Progress of a backup, of a restore, or of the first copy of an instance.
@@ -14547,6 +14597,11 @@ spec:
                 format: int32
                 minimum: 0.0
                 type: integer
+              grownVolumes:
+                additionalProperties:
+                  x-kubernetes-int-or-string: true
+                description: The sizes that data volumes have reached by `growUpTo`, by the name of their pool. New volumes get them too.
+                type: object
               import:
                 description: Progress of `importFrom`.
                 nullable: true
@@ -14638,6 +14693,12 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              logicalSlots:
+                description: The logical replication slots of the primary, at most 100. They are lost when another instance becomes the primary.
+                items:
+                  type: string
+                maxItems: 100
+                type: array
               observedGeneration:
                 description: Generation of the spec that this status describes. -1 until the operator has reconciled the object.
                 format: int64
@@ -14828,6 +14889,28 @@ spec:
                 required:
                 - at
                 - message
+                type: object
+              volumes:
+                additionalProperties:
+                  description: The use of an instance's data volume. It is updated when it has changed by five percent.
+                  properties:
+                    heldBy:
+                      description: "What keeps WAL in a twentieth of the volume or more: `the archive`, or `slot NAME`."
+                      nullable: true
+                      type: string
+                    sizeBytes:
+                      description: Size of its file system.
+                      format: int64
+                      type: integer
+                    usedPercent:
+                      description: The part that is used.
+                      format: int64
+                      type: integer
+                  required:
+                  - sizeBytes
+                  - usedPercent
+                  type: object
+                description: The data volume of each instance, by the name of its pod.
                 type: object
             type: object
         required:

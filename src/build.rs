@@ -13,6 +13,7 @@ pub mod routes;
 pub mod secrets;
 
 mod container;
+mod digest;
 pub mod import;
 mod instance;
 pub mod job;
@@ -43,9 +44,10 @@ use multigres_certs::Timing;
 use multigres_crds::defaults;
 
 pub use instance::initdb::CHECK_INITDB;
+pub use instance::parameters::needs_restart;
 pub use instance::pooler::pooler_host;
 pub use instance::server_log::LOG_VARIABLE;
-pub use instance::{bucket_mark, direct, first_copy, pgbackrest, pooler_role};
+pub use instance::{bucket_mark, direct, first_copy, pgbackrest, pooler_role, reload};
 pub use manifest::{Manifest, Ownership};
 pub use multi_cell::READS;
 pub use multi_shard::disruption_budget;
@@ -54,7 +56,7 @@ pub use pod::{RESTARTED_AT, renewed};
 pub use render::{manifests, render};
 pub use topo_server::{etcd_settings, peers};
 pub use topology::ROOT_FLAG;
-pub use volume::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR, SOCKET_DIR, data_claim_name};
+pub use volume::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR, SOCKET_DIR, data_claim, data_claim_name};
 
 /// Default DNS domain of a Kubernetes cluster.
 pub const CLUSTER_DOMAIN: &str = "cluster.local";

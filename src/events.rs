@@ -98,6 +98,10 @@ pub enum EventReason {
     SettingsRestored,
     /// The tables in which Multigres keeps its consensus were lost, and were created again.
     ConsensusRebuilt,
+    /// A volume was 80% full, and a larger size was requested within its `growUpTo`.
+    VolumeGrown,
+    /// A replication slot that stayed on a former primary was dropped, because it would hold WAL and vacuum.
+    SlotDropped,
     /// The certificate of a gateway, or that of all components, was changed, so the pods are replaced.
     CertificateRenewed,
     /// The credentials of the bucket with the backups were changed.

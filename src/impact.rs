@@ -9,6 +9,8 @@ mod release;
 mod roots;
 mod running;
 mod safeguards;
+mod settings;
+mod slots;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -19,21 +21,18 @@ use multigres_crds::kind::ChildKind;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{self, Children};
 use multigres_crds::revision::{FIRST, Feature};
-use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, Retention, RetentionPolicy, StringMap};
+use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, Retention, RetentionPolicy};
 use multigres_crds::with_child_type;
 use multigres_webhooks::knowledge::impact::{self, Impact, Plan, Severity};
 use multigres_webhooks::knowledge::lookup::{Lookup, Offline};
-use multigres_webhooks::report::shorten;
 use multigres_webhooks::rules::child_protection::edits::{FieldStep, changed_fields};
 
 use self::changes::Changes;
 use self::parts::{Built, Part, Parts, ShardName, managed_by, parts};
 pub(crate) use self::running::adopt;
+pub use self::slots::lost_slots;
 use crate::apply::are_equivalent;
 use crate::build::{Environment, METRICS_PORT, Manifest, READS, RESTARTED_AT};
-
-/// Maximum length of a parameter's value.
-const MAX_VALUE: usize = 64;
 
 /// Arguments of containers, each with the setting from which it comes.
 const SETTINGS: [(&str, &str); 7] = [
@@ -74,6 +73,7 @@ enum Disruption {
     Restarted,
     ScaledDown,
     Released,
+    Reloaded,
     Extended,
     Grown,
     ScaledUp,
@@ -95,7 +95,9 @@ impl Disruption {
             | Self::InstancesRestarted
             | Self::Restarted
             | Self::ScaledDown => Severity::Disruptive,
-            Self::Released | Self::Extended | Self::Grown | Self::ScaledUp => Severity::Harmless,
+            Self::Released | Self::Reloaded | Self::Extended | Self::Grown | Self::ScaledUp => {
+                Severity::Harmless
+            }
         }
     }
 }
@@ -177,12 +179,10 @@ impl ImpactCalculator {
     /// All consequences, the most disruptive first.
     fn all(&self, changes: Changes, old: &MultigresCluster, new: &MultigresCluster) -> BTreeSet<Line> {
         let Changes { before, after, served } = changes;
-        let reasons = Reasons {
-            revision: revision(&before, new),
-            parameters: parameters(&before, &after),
-            outages: outages(&after),
-        };
+        let (parameters, reloads) = settings::changed(&before, &after);
+        let reasons = Reasons { revision: revision(&before, new), parameters, outages: outages(&after) };
         let mut consequences = release::released(&before, new);
+        consequences.extend(reloads);
         consequences.extend(roots::departures(&served, &after, new));
         consequences.extend(roots::certificate(old, new));
         consequences.extend(clients::restricted(&before, &after));
@@ -209,6 +209,7 @@ fn revision(before: &Children, new: &MultigresCluster) -> Option<String> {
 }
 
 /// Changes that explain why templates differ.
+#[derive(Default)]
 struct Reasons {
     revision: Option<String>,
     /// Changed parameters of PostgreSQL.
@@ -231,44 +232,6 @@ fn outages(children: &Children) -> BTreeMap<Part, &'static str> {
         }
     }
     outages
-}
-
-/// Describes for each shard the first parameter of PostgreSQL that changes, and counts the others.
-fn parameters(before: &Children, after: &Children) -> BTreeMap<ShardName, String> {
-    let old_specs: BTreeMap<ShardName, _> =
-        before.shards.iter().map(|shard| (ShardName::of(&shard.spec), &shard.spec)).collect();
-    let mut changes = BTreeMap::new();
-    for shard in &after.shards {
-        let name = ShardName::of(&shard.spec);
-        let Some(old) = old_specs.get(&name) else { continue };
-        let [was, is] =
-            [&old.backup, &shard.spec.backup].map(|backup| backup.s3.as_ref().map(|s3| &s3.credentials_keys));
-        let settings = [
-            ("pgHba", old.pg_hba != shard.spec.pg_hba),
-            ("compression", old.backup.compression != shard.spec.backup.compression),
-            ("credentialsKeys", was.zip(is).is_some_and(|(was, is)| was != is)),
-        ];
-        let setting = settings.into_iter().find(|(_, differs)| *differs).map(|(field, _)| field.to_owned());
-        if let Some(change) = parameter_change(&old.parameters, &shard.spec.parameters).or(setting) {
-            changes.insert(name, change);
-        }
-    }
-    changes
-}
-
-/// The first parameter that differs, as `name old → new`, and the number of the others. None if all are equal.
-fn parameter_change(old: &StringMap, new: &StringMap) -> Option<String> {
-    let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
-    let mut changed = names.into_iter().filter(|name| old.get(*name) != new.get(*name));
-    let first = changed.next()?;
-    let value = |parameters: &StringMap| {
-        parameters.get(first).map_or("default".into(), |value| shorten(value, MAX_VALUE).into_owned())
-    };
-    let more = match changed.count() {
-        0 => String::new(),
-        more => format!(" and {more} more"),
-    };
-    Some(format!("{first} {} → {}{more}", value(old), value(new)))
 }
 
 /// The parts that exist both before and after.

@@ -118,6 +118,8 @@ pub enum Feature {
     RequestedHugePages,
     /// A new cluster gets `ownersActAs: Themselves`.
     OwnOwners,
+    /// Running instances reload changed parameters and rules for logins.
+    Reload,
 }
 
 impl Feature {
@@ -164,7 +166,8 @@ impl Feature {
             | Self::LongGrace
             | Self::ParallelWal
             | Self::RequestedHugePages
-            | Self::OwnOwners => REVISION_8,
+            | Self::OwnOwners
+            | Self::Reload => REVISION_8,
         }
     }
 

@@ -226,6 +226,15 @@ pub enum Reason {
     /// `ALTER SYSTEM` has given parameters other values than the spec, on the instances that the message names. Write them
     /// into the spec, or run `ALTER SYSTEM RESET` there.
     ParametersOverridden,
+    /// The instances reload changed parameters or rules for logins: the standbys first, and only while a primary serves.
+    Reloading,
+    /// An instance refuses a changed parameter or rule for logins, so all that have not reloaded keep the former ones. Correct
+    /// what the message names.
+    ParametersRefused,
+    /// A data volume is 85% full. The message tells if a slot or the archive holds the space. Free that, or grow the volume.
+    VolumeFilling,
+    /// A data volume is full, so its instance cannot write. Raise its request or its `growUpTo`; see docs/scaling.md.
+    VolumeFull,
 }
 
 impl Reason {
@@ -270,6 +279,8 @@ impl Reason {
                 | Self::ImportFailed
                 | Self::ExtensionUnavailable
                 | Self::ConsensusLost
+                | Self::ParametersRefused
+                | Self::VolumeFull
         )
     }
 }

@@ -1,5 +1,6 @@
 //! Fields that Kubernetes does not allow to change.
 
+use multigres_crds::quantity;
 use serde_json::{Value, json};
 
 use super::{Drift, MANAGER};
@@ -44,6 +45,17 @@ fn pin_class(desired: &mut Value, live: &Value) {
     }
 }
 
+/// Keeps the size of an existing claim that is larger, because it has grown or was retained.
+fn pin_size(desired: &mut Value, live: &Value) {
+    const SIZE: &str = "/spec/resources/requests/storage";
+    let bytes = |size: &Value| quantity::parse(size.as_str()?);
+    if let Some((wanted, is)) = desired.pointer_mut(SIZE).zip(live.pointer(SIZE))
+        && bytes(is) > bytes(wanted)
+    {
+        *wanted = is.clone();
+    }
+}
+
 /// Returns the desired object with the existing values of immutable fields, and the fields in which these differ.
 pub fn pin(kind: &str, mut desired: Value, live: &Value) -> (Value, Vec<String>) {
     let mut different = Vec::new();
@@ -52,6 +64,7 @@ pub fn pin(kind: &str, mut desired: Value, live: &Value) -> (Value, Vec<String>)
     }
     if kind == "PersistentVolumeClaim" {
         pin_class(&mut desired, live);
+        pin_size(&mut desired, live);
     }
     for pointer in fields(kind) {
         let (Some(wanted), Some(is)) = (desired.pointer(pointer), live.pointer(pointer)) else { continue };

@@ -10,8 +10,9 @@ use multigres_planner::import::{PATIENCE_SECONDS, Task};
 use multigres_planner::logins::{ACCESS, settings_of_superuser};
 
 use super::container::{env, literal};
+use super::digest::digest;
 use super::instance::direct;
-use super::instance::pooler::{PASSWORD, PASSWORD_PATH, digest};
+use super::instance::pooler::{PASSWORD, PASSWORD_PATH};
 use super::job::{REQUEST, RETRIES, Work};
 use super::volume::DATA;
 use super::volume::PASSWORD_FILE;

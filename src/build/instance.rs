@@ -19,6 +19,7 @@ pub mod pgpass;
 pub mod pooler;
 pub mod pooler_role;
 pub mod recovery;
+pub mod reload;
 pub mod scripts;
 pub mod server_log;
 pub mod single;

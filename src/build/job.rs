@@ -74,7 +74,10 @@ impl<'a> Work<'a> {
 
     /// A claim like that of an instance.
     pub fn claim(&self) -> Manifest {
-        Manifest::new(&volume::claim(self.metadata(), &self.pool.data_volume_claim_template))
+        Manifest::new(&volume::claim(
+            self.metadata(),
+            &volume::data_claim(self.pool, self.shard.status.as_ref()),
+        ))
     }
 
     /// The Job. It prefers the node of the pods with the labels `near`.

@@ -12,7 +12,7 @@ use multigres_crds::v1alpha1::{AccessMode, MultiShard, MultiShardSpec, MultiShar
 
 use super::instance::pooler::{self, Pooler};
 use super::instance::{
-    bucket_check, first_backup, first_copy, parameters, pg_hba, pooler_role, scripts, single,
+    bucket_check, first_backup, first_copy, parameters, pg_hba, pooler_role, reload, scripts, single,
 };
 use super::object::{
     POD_NAME, headless_service, metadata, one_may_be_missing, selector, service, service_port,
@@ -121,7 +121,7 @@ impl<'a> ShardBuilder<'a> {
         let files = [(pooler::PG_HBA_FILE, pooler::PG_HBA)].iter().chain(scripts::FILES);
         let files = files
             .map(|&(name, text)| (name, text.to_owned()))
-            .chain(parameters::files(self.spec))
+            .chain(parameters::files(self.spec, reload::file(self.spec)))
             .chain(pg_hba::file(self.spec))
             .chain(bucket_check::file(self.spec, self.status))
             .chain(pooler_role::file(self.spec))
@@ -235,7 +235,7 @@ impl<'a> PoolBuilder<'a> {
                 template,
                 volume_claim_templates: Some(vec![volume::claim(
                     claim,
-                    &self.spec.data_volume_claim_template,
+                    &volume::data_claim(self.spec, self.shard.status),
                 )]),
                 persistent_volume_claim_retention_policy: Some(volume::retention(
                     shard.persistent_volume_claim_retention_policy,

@@ -13,8 +13,9 @@ use multigres_crds::v1alpha1::{MultiShard, RestoreFrom, RestoreTarget, StringMap
 use multigres_planner::logins::settings_of_superuser;
 
 use super::container::{env, literal};
+use super::digest::digest;
 use super::instance::parameters::CONFIGURATION_PATH;
-use super::instance::pooler::{PASSWORD, PASSWORD_PATH, PG_HBA_FILE, digest};
+use super::instance::pooler::{PASSWORD, PASSWORD_PATH, PG_HBA_FILE};
 use super::instance::{pgbackrest, pooler_role, recovery};
 use super::job::{REQUEST, RETRIES, Work};
 use super::repository::{Repository, SOURCE};

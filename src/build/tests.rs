@@ -198,6 +198,37 @@ fn golden_secrets() {
 }
 
 #[test]
+fn new_volumes_and_drills_get_the_size_that_was_reached() {
+    let mut shard = multigres_crds::resolve::shards(&sample()).next().unwrap();
+    let [first, other] = [0, 1].map(|index| shard.spec.pools[index].name.clone());
+    let environment = Environment::default();
+    let templates = |shard: &MultiShard| -> Vec<_> {
+        shard.workloads(&environment).iter().map(|set| set.pod_template().cloned()).collect()
+    };
+    let (before, asked) =
+        (templates(&shard), shard.spec.pools[0].data_volume_claim_template.resources.clone());
+    let asked = asked.requests.storage.unwrap().0.to_string();
+    for (grown, limit, expected) in [
+        (&first, None, "9Ti"),
+        (&first, Some("8Ti"), "9Ti"),
+        (&other, Some("8Ti"), "8Ti"),
+        (&other, Some("10Ti"), "9Ti"),
+        (&other, None, &asked),
+    ] {
+        shard.status.get_or_insert_default().grown_volumes = [(grown.clone(), "9Ti".into())].into();
+        shard.spec.pools[0].data_volume_claim_template.grow_up_to = limit.map(Into::into);
+        let claims = [
+            shard.workloads(&environment)[0].claim_templates().pop(),
+            super::restore::drill(&shard)[0].claim(),
+        ];
+        for claim in claims {
+            assert_eq!(serde_json::json!(claim)["spec"]["resources"]["requests"]["storage"], expected);
+        }
+        assert_eq!(templates(&shard), before);
+    }
+}
+
+#[test]
 fn huge_pages_are_off_unless_requested() {
     for (revision, limit, expected) in
         [(7, "memory", None), (8, "memory", Some("'off'")), (8, "hugepages-2Mi", Some("'try'"))]

@@ -1,5 +1,7 @@
 //! Volumes, their mounts and their claims.
 
+use std::cmp;
+
 use k8s_openapi::api::apps::v1::StatefulSetPersistentVolumeClaimRetentionPolicy;
 use k8s_openapi::api::core::v1::{
     ConfigMapVolumeSource, EmptyDirVolumeSource, KeyToPath, PersistentVolumeClaim, PersistentVolumeClaimSpec,
@@ -7,7 +9,9 @@ use k8s_openapi::api::core::v1::{
 };
 use kube::api::ObjectMeta;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::v1alpha1::{AccessMode, RetentionPolicy, SecretKeyReference, VolumeClaimTemplate};
+use multigres_crds::v1alpha1::{
+    AccessMode, MultiShardStatus, RetentionPolicy, SecretKeyReference, ShardPool, VolumeClaimTemplate,
+};
 
 use super::object::unless_empty;
 
@@ -160,6 +164,17 @@ pub fn claim(metadata: ObjectMeta, template: &VolumeClaimTemplate) -> Persistent
         ..PersistentVolumeClaimSpec::default()
     };
     PersistentVolumeClaim { metadata, spec: Some(spec), status: None }
+}
+
+/// The claim of a pool's data volumes, with the size that they have reached. One that may grow also gets that of other pools.
+pub fn data_claim(pool: &ShardPool, status: Option<&MultiShardStatus>) -> VolumeClaimTemplate {
+    let mut claim = pool.data_volume_claim_template.clone();
+    let Some(grown) = status.map(|status| &status.grown_volumes) else { return claim };
+    let limit = claim.grow_up_to.as_ref();
+    let of_others = grown.values().filter_map(|size| Some(cmp::min_by_key(size, limit?, |it| it.value())));
+    let sizes = of_others.chain(grown.get(&pool.name)).chain(&claim.resources.requests.storage);
+    claim.resources.requests.storage = sizes.max_by_key(|size| size.value()).cloned();
+    claim
 }
 
 /// Retention policy for the claims of a StatefulSet.

@@ -10,6 +10,7 @@ mod drill;
 mod extensions;
 mod failover;
 mod gateway_connections;
+mod growth;
 mod import;
 mod job_message;
 mod joined;
@@ -20,9 +21,11 @@ mod objects;
 mod observe;
 mod primary;
 mod readiness;
+mod reload;
 mod reserve;
 mod routes;
 mod shard_map;
+mod space;
 mod status;
 mod superuser;
 mod task;
@@ -47,6 +50,7 @@ impl Child for MultiShard {
 
     async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Self::Findings, Report) {
         let mut seen = observe::observe(self, cx, pass.built).await;
+        space::note(self, cx, &seen.state);
         let mut decision = cx.memory.with(self, |known| decide(&mut seen.state, &mut known.planner));
         decision.action.take_if(|_| administration::is_lost(self, cx));
         // These come first, because clients wait, and because the action may end the primary.

@@ -15,7 +15,7 @@ use multigres_webhooks::knowledge::impact::{Plan, Severity, is_held, is_observed
 use multigres_webhooks::knowledge::lookup::{Known, Lookup};
 
 use super::changes::Changes;
-use super::{ImpactCalculator, Line, safeguards, typed};
+use super::{ImpactCalculator, Line, safeguards, slots, typed};
 
 /// The plan of an update. Most updates follow from the two specs, and read no cache.
 pub fn plan(
@@ -72,6 +72,7 @@ pub fn plan(
     let needs_window =
         told.iter().any(|Line { kind, .. }| kind.severity() >= Severity::Disruptive && !kind.is_immediate());
     let mut lines = readable(told.into_iter().map(typed));
+    lines.extend(slots::lost(old, new, &calculator.environment));
     if new.spec.paused == Some(true) && !lines.is_empty() {
         lines.insert(0, "paused: no change takes effect until the cluster is unpaused".to_owned());
     }

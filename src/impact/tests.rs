@@ -1,6 +1,7 @@
 mod approval;
 mod fields;
 mod roots;
+mod settings;
 mod single;
 
 use generators::admissible;

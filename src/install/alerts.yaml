@@ -103,6 +103,18 @@
   over: |-
     The reason of the condition `BackedUp` is no longer `ArchiveFailing`. PostgreSQL tries again every minute.
 
+- name: MultigresDataVolumeFilling
+  severity: warning
+  expr: multigres_operator_data_volume_used_bytes / multigres_operator_data_volume_size_bytes >= 0.85
+  for: 5m
+  summary: A data volume of shard "SHARD" of cluster "NAMESPACE/CLUSTER" is 85% full
+  command: kubectl multigres status --namespace NAMESPACE CLUSTER
+  risk: An instance whose volume is full stops. The others have the same data, so writes stop soon after.
+  remedy: |-
+    The command tells if a slot or the archive holds the space. Let the consumer of the slot catch up or drop the slot, or repair
+    the archive. Otherwise, raise the request of the volumes or their `growUpTo` ([scaling.md](scaling.md#volumes)).
+  over: The cluster no longer has the condition `VolumeFilling`.
+
 - name: MultigresBackupVolumeFilling
   severity: warning
   expr: multigres_operator_backup_volume_filling == 1
@@ -191,6 +203,10 @@
     ConsensusLost: |-
       **No failover is possible**, and the operator replaces no pod. If the database was dropped, its data is only in the
       backups, until they expire.
+    ParametersRefused: |-
+      The instances keep their former parameters and rules, so a new rule locks nobody out. The database serves.
+    VolumeFull: |-
+      That instance cannot write or follow its primary. If all volumes are full, the database takes no writes. No commit is lost.
     TopologyRefused: |-
       While etcd or a pooler refuses the operator, its elections, repairs, rollouts and backups can fail, and the
       Service of the primary may not follow a failover.

@@ -1,5 +1,6 @@
 //! Metrics of clusters, their cells and their shards, which are read from the caches at each scrape.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -20,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 use super::objects::{self, ObjectFamily, ObjectLabels};
 use crate::election::Fence;
 use crate::memory::{Gathered, PerObject};
+use crate::status::space::Usage;
 
 /// The sources of an engine's metrics.
 #[derive(Clone, Debug)]
@@ -55,6 +57,8 @@ pub struct ShardFacts {
     down: Duration,
     /// Time at which the certificate for backups expires.
     certificate_expiry: Option<SystemTime>,
+    /// The data volumes, by the names of their pods.
+    pub volumes: BTreeMap<String, Usage>,
 }
 
 impl ShardFacts {
@@ -244,6 +248,17 @@ const OF_SHARDS: [ObjectFamily<ObservedShard>; 8] = [
     ),
 ];
 
+const OF_VOLUMES: [ObjectFamily<Usage>; 4] = [
+    ("data_volume_size_bytes", "Size of the file system of an instance", Gauge, |volume| Some(volume.size)),
+    ("data_volume_used_bytes", "The part of it that is used", Gauge, |volume| Some(volume.used)),
+    ("data_volume_unarchived_bytes", "WAL on it that waits for the archive", Gauge, |volume| {
+        Some(volume.unarchived)
+    }),
+    ("data_volume_slot_bytes", "WAL on it that replication slots keep", Gauge, |volume| {
+        Some(volume.slot.as_ref().map_or(0, |(_, bytes)| *bytes))
+    }),
+];
+
 /// Families whose labels contain all information.
 const CONDITIONS: [ObjectFamily<()>; 1] =
     [("cluster_condition", "Conditions of a cluster, as labels; always 1", Gauge, |()| Some(1))];
@@ -274,6 +289,7 @@ impl Collector for Gathered<Watched> {
         objects::encode(&mut encoder, &CONDITIONS, &conditions)?;
         objects::encode(&mut encoder, &OF_CELLS, &cells)?;
         objects::encode(&mut encoder, &OF_SHARDS, &shards)?;
+        objects::encode(&mut encoder, &OF_VOLUMES, &shards.iter().flat_map(volumes).collect::<Vec<_>>())?;
         objects::encode(&mut encoder, &PRIMARIES, &primaries)
     }
 }
@@ -332,6 +348,11 @@ fn shards(engine: &Watched) -> Vec<(ObjectLabels, ObservedShard)> {
 fn primary((labels, shard): &(ObjectLabels, ObservedShard)) -> Option<(ObjectLabels, ())> {
     let pod = shard.status()?.primary.clone()?;
     Some((labels.iter().cloned().chain([("pod", pod)]).collect(), ()))
+}
+
+fn volumes((labels, shard): &(ObjectLabels, ObservedShard)) -> Vec<(ObjectLabels, Usage)> {
+    let of_pod = |pod: &String| labels.iter().cloned().chain([("pod", pod.clone())]).collect();
+    shard.facts.volumes.iter().map(|(pod, usage)| (of_pod(pod), usage.clone())).collect()
 }
 
 fn exists(object: &impl Resource) -> bool {

@@ -99,6 +99,7 @@ fn watched(memories: &Memories) -> Watched {
     facts.update("s", |facts: &mut ShardFacts| {
         facts.observe(Some(2), Truth::True, true);
         facts.count_failover();
+        facts.volumes.insert("pod".to_owned(), crate::status::space::Usage::default());
         facts.certificate_expires(Some(SystemTime::UNIX_EPOCH + Duration::from_secs(9)));
     });
     let internal_certificates = PerObject::new(memories, "certificates");

@@ -43,6 +43,8 @@ pub struct Observed {
     pub job: Option<Box<JobRun>>,
     /// Details of a volume claim.
     pub claim: Option<Box<Claim>>,
+    /// The size that a volume claim requests.
+    pub requested: Option<Box<Quantity>>,
     /// For a claim or a StatefulSet, the uid of the object whose deletion would also delete data or backups there.
     pub data_owner: Option<Box<str>>,
     /// Digest of the status, if the operator writes it. A cluster's status contains that of its children.
@@ -125,6 +127,9 @@ impl Observed {
             instance: (object["kind"] == "Pod").then(|| Box::new(Instance::project(object))),
             job: (object["kind"] == "Job").then(|| Box::new(job::project(object))),
             claim: (object["kind"] == "PersistentVolumeClaim").then(|| Box::new(claim(object))),
+            requested: object["spec"]["resources"]["requests"]["storage"]
+                .as_str()
+                .map(|size| Box::new(size.into())),
             data_owner: data_owner(object).map(Box::from),
             status_digest: status_digest(object),
         }

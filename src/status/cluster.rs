@@ -204,7 +204,10 @@ fn databases(view: &ClusterView) -> BTreeMap<String, DatabaseStatus> {
                 shard.status.as_ref().map(|status| (status.observed_generation, status.serving_writes));
             current(shard.metadata.generation, reported)
         }));
+        let slots: BTreeSet<&String> =
+            shards.iter().flat_map(|shard| &shard.status).flat_map(|status| &status.logical_slots).collect();
         let status = DatabaseStatus {
+            logical_slots: slots.into_iter().take(100).cloned().collect(),
             desired_instances: *desired_instances,
             ready_instances: ready,
             serving_writes: if shards.is_empty() { Truth::False } else { serving },

@@ -37,7 +37,7 @@ fn share(bytes: i64, total: i64) -> String {
 }
 
 /// A number of bytes in the largest unit that leaves two digits.
-pub(super) fn size(bytes: i64) -> String {
+pub fn size(bytes: i64) -> String {
     let unit = [("TiB", 40), ("GiB", 30), ("MiB", 20)].into_iter().find(|(_, bits)| bytes >> bits >= 10);
     let (unit, bits) = unit.unwrap_or(("KiB", 10));
     format!("{} {unit}", bytes >> bits)

@@ -58,6 +58,11 @@ pub fn unrewindable(log: &str) -> Option<&str> {
     lines(log).filter_map(|line| line.strip_prefix("unrewindable ")).last()
 }
 
+/// The line of `stat` from the last start of PostgreSQL.
+pub fn space(log: &str) -> Option<&str> {
+    lines(log).filter_map(|line| line.strip_prefix("space ")).last()
+}
+
 /// The last error of `pg_rewind`. pgctld logs it in quotes, and tells its caller only the exit code.
 pub fn error_of_rewind(log: &str) -> Option<String> {
     let own = log.lines().rev().filter(|line| !line.starts_with("postgresql:"));

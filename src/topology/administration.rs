@@ -5,7 +5,7 @@ use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 use multigres_planner::consensus_tables::reconstruction;
 use multigres_planner::roles::PoolerId;
 use multigres_planner::settings::STANDBYS;
-use postgres_protocol::escape::escape_identifier;
+use postgres_protocol::escape::{escape_identifier, escape_literal};
 use serde::Deserialize;
 
 use super::cohort::CohortLeader;
@@ -45,6 +45,14 @@ pub struct Inspection {
     pub is_paused: bool,
     /// False if its database allows no new connections.
     pub is_open: bool,
+    /// The digest of its parameters and rules, if it can reload them.
+    pub configuration: Option<String>,
+    /// The bytes of WAL that it has written or replayed.
+    pub position: i64,
+    /// Names of its logical slots.
+    pub logical_slots: Vec<String>,
+    /// The unused slots that a standby has from its time as the primary.
+    pub left_slots: Vec<String>,
     has_tables: bool,
     /// The result of [`RULE`], on a primary.
     #[serde(skip)]
@@ -116,11 +124,20 @@ impl Access {
     pub async fn keep_standbys(&self, id: &PoolerId) -> Result<(), Error> {
         let script = concat!(
             include_str!("../pod/live/lib.sh"),
-            "save_synchronous_standbys && include \"$SYNCHRONOUS\""
+            "save_synchronous_standbys && include \"$SYNCHRONOUS\" && write_main_settings"
         );
         sql::shell(&self.pooler(id).await?, &format!("set -e\n{script}"), "../synchronous.out")
             .await
             .map(drop)
+    }
+
+    /// Drops a slot, unless the instance has become a primary.
+    pub async fn drop_slot(&self, shard: &MultiShardSpec, id: &PoolerId, slot: &str) -> Result<(), Error> {
+        let statement = format!(
+            "select pg_catalog.pg_drop_replication_slot({}) where pg_catalog.pg_is_in_recovery()",
+            escape_literal(slot)
+        );
+        sql::ask(&self.pooler_of(shard, id).await?, &statement).await.map(drop)
     }
 
     /// Allows connections to the main database again. Its pooler still has some.

@@ -8,6 +8,15 @@ select pg_catalog.json_build_object(
   'is_primary', not pg_catalog.pg_is_in_recovery(),
   'is_paused', case when pg_catalog.pg_is_in_recovery() then pg_catalog.pg_is_wal_replay_paused() else false end,
   'is_open', (select datallowconn from pg_catalog.pg_database where datname = pg_catalog.current_database()),
+  'configuration', case when pg_catalog.current_setting('config_file') like '%/main.conf'
+    then pg_catalog.current_setting('multigres_operator.configuration', true) end,
+  'position', coalesce(case when pg_catalog.pg_is_in_recovery() then pg_catalog.pg_last_wal_replay_lsn()
+    else pg_catalog.pg_current_wal_lsn() end - '0/0', 0),
+  'logical_slots', array(select slot_name from pg_catalog.pg_replication_slots
+    where slot_type = 'logical' and not temporary order by 1 limit 100),
+  -- `pg_ctl.sh` leaves this file.
+  'left_slots', array(select slot_name from pg_catalog.pg_replication_slots where pg_catalog.pg_is_in_recovery() and not active
+    and (pg_catalog.pg_stat_file('pg_replslot/' || slot_name || '/of-primary', true)).size is not null),
   'has_tables', (select pg_catalog.count(*) = 3 from pg_catalog.pg_class
     join pg_catalog.pg_authid on pg_authid.oid = relowner and rolsuper
     where relnamespace = pg_catalog.to_regnamespace('multigres') and relname in ('current_rule', 'heartbeat', 'rule_history')))

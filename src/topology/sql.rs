@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use futures::future::{join, join_all};
 use multigres_planner::logins::{POOLER, SEARCH_PATH};
 use postgres_protocol::escape::escape_literal;
@@ -47,9 +49,15 @@ pub async fn execute(primary: &Pooler, statements: String, bound: Duration) -> R
 /// Runs a shell script in the container of PostgreSQL, also of a standby. Returns its output, and its exit code in the
 /// last line. Both pass through a file.
 pub async fn shell(pooler: &Pooler, script: &str, file: &str) -> Result<String, Error> {
-    let program = format!("(\n{script}\n) >{file} 2>&1; echo $? >>{file}");
-    let program = escape_literal(&program);
-    in_session(pooler, None, format!("copy (select where false) to program {program}"), SCRIPT).await?;
+    shell_with(pooler, script, &[], file).await
+}
+
+/// Like [`shell`], with one line of input for each text, in base64. These may be longer than a command.
+pub async fn shell_with(pooler: &Pooler, script: &str, input: &[&str], file: &str) -> Result<String, Error> {
+    let program = escape_literal(&format!("(\n{script}\n) >{file} 2>&1; echo $? >>{file}"));
+    let lines: Vec<String> = input.iter().map(|text| format!("'{}'", STANDARD.encode(text))).collect();
+    let rows = format!("select pg_catalog.unnest(array[{}]::pg_catalog.text[])", lines.join(", "));
+    in_session(pooler, None, format!("copy ({rows}) to program {program}"), SCRIPT).await?;
     let output =
         in_session(pooler, None, format!("select pg_catalog.pg_read_file('{file}')"), SCRIPT).await?;
     Ok(output.unwrap_or_default())

@@ -43,7 +43,7 @@ const RESTORING: &str =
     r#"namespace="shop",cluster="prod",type="Progressing",status="True",reason="Restoring""#;
 
 /// Time series of a healthy cluster for two hours.
-const HEALTHY: [Series; 21] = [
+const HEALTHY: [Series; 23] = [
     ("leader", r#"instance="a""#, "1x240"),
     ("leader", r#"instance="b""#, "0x240"),
     ("queue_oldest_seconds", r#"kind="MultiShard""#, "0x240"),
@@ -55,6 +55,8 @@ const HEALTHY: [Series; 21] = [
     ("instances_desired", SHARD, "3x240"),
     ("archive_failing", DATABASE, "0x240"),
     ("backup_volume_filling", DATABASE, "0x240"),
+    ("data_volume_size_bytes", SHARD, "1000x240"),
+    ("data_volume_used_bytes", SHARD, "800x240"),
     ("cluster_condition", AVAILABLE, "1x240"),
     ("cluster_condition", BACKED_UP, "1x240"),
     ("cluster_condition", NOT_STALLED, "1x240"),
@@ -68,7 +70,7 @@ const HEALTHY: [Series; 21] = [
 ];
 
 /// Cases: the time series that differ from those of a healthy cluster, and the expected alert.
-const CASES: [(&str, &[Series], Option<&str>); 30] = [
+const CASES: [(&str, &[Series], Option<&str>); 31] = [
     ("a healthy cluster", &[], None),
     (
         "a rollout",
@@ -150,6 +152,11 @@ const CASES: [(&str, &[Series], Option<&str>); 30] = [
         "a growing archive",
         &[("backup_volume_filling", DATABASE, "0x100 1x140")],
         Some("MultigresBackupVolumeFilling"),
+    ),
+    (
+        "growing data",
+        &[("data_volume_used_bytes", SHARD, "800x100 850x140")],
+        Some("MultigresDataVolumeFilling"),
     ),
     ("no backup", &[("cluster_condition", BACKUP_STALE, "_x100 1x140")], Some("MultigresNotBackedUp")),
     (

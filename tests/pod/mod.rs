@@ -1,6 +1,7 @@
 //! Runs the live scripts of `src/pod/` with stubs in place of PostgreSQL and pgBackRest.
 
 mod guards;
+mod reload;
 
 use std::fs;
 use std::process::Command;

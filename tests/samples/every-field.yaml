@@ -166,6 +166,7 @@ spec:
                   accessModes: [ReadWriteOnce]
                   storageClassName: fast
                   resources: {requests: {storage: 1Ti}}
+                  growUpTo: 2Ti
                 postgres: {image: "example.com/own/postgres:17.5", resources: *resources}
                 multiPooler: {image: "example.com/own/multipooler:v1", resources: *resources}
                 placement: *placement

@@ -15,6 +15,7 @@ spec:
       volumeClaimTemplate: &shared
         accessModes: [ReadWriteMany]
         storageClassName: shared
+        growUpTo: 10Ti
         resources: {requests: {storage: 10Gi}}
   cells:
     templates:

@@ -72,6 +72,7 @@ mod volumes;
 mod window_slips;
 mod workload_revision;
 
+pub use self::parameters::is_reloadable;
 use multigres_crds::v1alpha1::MultigresClusterSpec;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;

@@ -60,5 +60,6 @@ fn volume(mode: AccessMode, storage: &str) -> VolumeClaimTemplate {
         access_modes: mode.into(),
         storage_class_name: None,
         resources: VolumeResources { requests: VolumeRequests { storage: Some(storage.into()) } },
+        grow_up_to: None,
     }
 }

@@ -156,7 +156,7 @@ pub struct DatabaseTemplateSpec {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub further_databases: Vec<FurtherDatabase>,
     /// Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
-    /// password is enough. A change restarts the instances one at a time.
+    /// password is enough. A change applies to new sessions. Before `workloadRevision` 8, it restarts the instances.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub pg_hba: Vec<HbaRule>,

@@ -20,7 +20,8 @@ use super::primaries::{PrimaryPreference, Switchover, SwitchoverStatus};
 use super::roles::{DatabaseRole, OwnersActAs};
 use super::status::{BackupStatus, CopyProgress, ReadSecret, RolloutStatus, Truth};
 use super::unit::{ShardAddress, Unit};
-use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
+use super::volumes::{RetentionPolicy, VolumeClaimTemplate, VolumeUse};
+use crate::quantity::Quantity;
 use crate::revision::Feature;
 use crate::{defaults, names};
 
@@ -111,7 +112,7 @@ pub struct MultiShardSpec {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub further_databases: Vec<FurtherDatabase>,
     /// Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
-    /// password is enough. A change restarts the instances one at a time.
+    /// password is enough. A change applies to new sessions. Before `workloadRevision` 8, it restarts the instances.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub pg_hba: Vec<HbaRule>,
@@ -468,6 +469,19 @@ pub struct MultiShardStatus {
     /// The state of `spec.switchover`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switchover: Option<SwitchoverStatus>,
+    /// Digest of the parameters and the rules for logins that all instances were last seen with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub configuration: Option<String>,
+    /// The data volume of each instance, by the name of its pod.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub volumes: BTreeMap<String, VolumeUse>,
+    /// The sizes that data volumes have reached by `growUpTo`, by the name of their pool. New volumes get them too.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub grown_volumes: BTreeMap<String, Quantity>,
+    /// The logical replication slots of the primary, at most 100. They are lost when another instance becomes the primary.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100))]
+    pub logical_slots: Vec<String>,
 }
 
 /// A pool of instances.

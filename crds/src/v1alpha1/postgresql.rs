@@ -12,8 +12,8 @@ pub struct PostgresqlSettings {
     /// the mutating webhook writes `Auto` into new clusters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sizing: Option<Sizing>,
-    /// Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change restarts the instances one at
-    /// a time.
+    /// Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change is reloaded if PostgreSQL
+    /// can do so. Otherwise, and before `workloadRevision` 8, it restarts the instances one at a time.
     #[serde(default, skip_serializing_if = "StringMap::is_empty")]
     #[schemars(extend("maxProperties" = 128))]
     pub parameters: StringMap,

@@ -77,6 +77,8 @@ pub const VERSION_MISMATCH: &str = "VersionMismatch";
 pub const COLLATION_CHANGED: &str = "CollationChanged";
 /// Type of the condition about values of `ALTER SYSTEM` that differ from the spec.
 pub const PARAMETERS_OVERRIDDEN: &str = "ParametersOverridden";
+/// Condition that is true while a data volume is nearly full.
+pub const VOLUME_FILLING: &str = "VolumeFilling";
 /// Condition that is true while a Secret has the hash of a password in place of the password.
 pub const PASSWORD_IS_HASH: &str = "PasswordIsHash";
 
@@ -202,6 +204,10 @@ pub struct DatabaseStatus {
     /// Progress of `importFrom`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub import: Option<ImportStatus>,
+    /// The logical replication slots of its primaries, at most 100. They are lost when another instance becomes the primary.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100))]
+    pub logical_slots: Vec<String>,
 }
 
 /// Backups, as far as they were observed.

@@ -26,6 +26,23 @@ pub struct VolumeClaimTemplate {
     /// The size of the volume.
     #[serde(default)]
     pub resources: VolumeResources,
+    /// The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grow_up_to: Option<Quantity>,
+}
+
+/// The use of an instance's data volume. It is updated when it has changed by five percent.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct VolumeUse {
+    /// Size of its file system.
+    pub size_bytes: i64,
+    /// The part that is used.
+    pub used_percent: i64,
+    /// What keeps WAL in a twentieth of the volume or more: `the archive`, or `slot NAME`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held_by: Option<String>,
 }
 
 /// Access mode of a volume.

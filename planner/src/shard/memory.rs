@@ -30,6 +30,8 @@ pub struct ShardMemory {
     rule: Option<(i64, i64)>,
     /// Moment at which the cohort was last seen to change within a term.
     cohort_changed: Option<Moment>,
+    /// The pods whose data volumes are full. A new pod would not help them.
+    pub(super) full: BTreeSet<String>,
     pub(super) faults: Faults,
     pub(super) interregnum: Interregnum,
     pub(super) losses: Losses,
@@ -73,6 +75,11 @@ impl ShardMemory {
     /// True if the pod with this uid has a step that makes progress.
     pub fn is_working(&self, uid: &str, now: Moment) -> bool {
         self.steps.is_working(uid, now)
+    }
+
+    /// Remembers the pods whose data volumes are full, in place of the former ones.
+    pub fn note_full_volumes(&mut self, pods: BTreeSet<String>) {
+        self.full = pods;
     }
 
     /// Remembers that a pod has diverged and could not be rewound, and that its successor could replace the data.

@@ -16,7 +16,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Action, Cause, Outcome, Purpose, ShardMemory, ShardState, may_go};
+use super::{Action, Cause, Outcome, Pod, Purpose, ShardMemory, ShardState, may_go};
 use crate::Moment;
 use crate::roles::{HiddenFault, PoolerState, Role};
 use crate::times::{ABANDONED_AFTER, DIVERGED_AFTER, PROMOTION_TIMEOUT, REPLACE_AFTER};
@@ -142,6 +142,10 @@ pub(super) fn propose(shard: &ShardState, memory: &ShardMemory) -> Option<Action
         return None;
     }
     let cause = cause(shard, &memory.faults)?;
+    let has_room = |pod: &Pod| !(memory.full.contains(&pod.name) || shard.roles.is_reader(&pod.name));
+    if cause == Cause::Fault(HiddenFault::FullVolume) && !shard.pods.iter().any(has_room) {
+        return None;
+    }
     may_go(shard, &primary.name, Purpose::Depose).ok()?;
     Some(Action::end(primary, cause))
 }

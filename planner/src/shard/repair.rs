@@ -247,9 +247,11 @@ pub(super) fn of_deadlocked(shard: &ShardState, ShardMemory { losses, .. }: &Sha
 }
 
 /// Proposes a remedy, if an instance needs one.
-pub(super) fn propose(shard: &ShardState, ShardMemory { losses, .. }: &ShardMemory) -> Option<Action> {
+pub(super) fn propose(shard: &ShardState, ShardMemory { losses, full, .. }: &ShardMemory) -> Option<Action> {
     let may_restart = |pod: &Pod, purpose| {
-        !losses.restarted.contains_key(&pod.name) && may_go(shard, &pod.name, purpose).is_ok()
+        !losses.restarted.contains_key(&pod.name)
+            && !full.contains(&pod.name)
+            && may_go(shard, &pod.name, purpose).is_ok()
     };
     if needs_revival(shard, losses) {
         let is_due =

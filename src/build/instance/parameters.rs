@@ -9,6 +9,7 @@ use multigres_crds::parameter::find;
 use multigres_crds::resolve::{MAX_CONNECTIONS, log_sizes, reserved_connections};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, StringMap};
+use multigres_webhooks::rules::is_reloadable;
 
 use super::{checks, direct};
 use crate::build::Manifest;
@@ -16,7 +17,8 @@ use crate::build::container::with_path;
 
 /// Mount path of a shard's ConfigMap.
 pub const CONFIGURATION_PATH: &str = "/etc/pgctld";
-const FILE: &str = "postgresql.conf";
+/// Key of the parameters in it.
+pub const FILE: &str = "postgresql.conf";
 const PG_CTL_FILE: &str = "pg_ctl";
 const PG_CTL: &str = include_str!("../../pod/live/pg_ctl.sh");
 /// Another script on that path, which makes rewinds safe.
@@ -38,12 +40,12 @@ pub fn are_included(shard: &MultiShardSpec) -> bool {
         || direct::certificate_path(shard).is_some()
 }
 
-/// Files for the ConfigMap of a shard.
-pub fn files(shard: &MultiShardSpec) -> Vec<(&'static str, String)> {
+/// Files for the ConfigMap of a shard, with these parameters.
+pub fn files(shard: &MultiShardSpec, parameters: String) -> Vec<(&'static str, String)> {
     if !are_included(shard) {
         return Vec::new();
     }
-    let mut files = included(&with_those_of_operator(shard)).to_vec();
+    let mut files = included(parameters).to_vec();
     files.push((PG_REWIND.0, PG_REWIND.1.to_owned()));
     files.push(("work.sh", include_str!("../../pod/live/work.sh").to_owned()));
     files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
@@ -81,8 +83,13 @@ fn huge_pages(shard: &MultiShardSpec) -> Option<(&'static str, &'static str)> {
     shard.pods.has(Feature::RequestedHugePages).then_some(("huge_pages", value))
 }
 
-fn included(parameters: &StringMap) -> [(&'static str, String); 2] {
-    [(FILE, configuration(parameters)), (PG_CTL_FILE, PG_CTL.to_owned())]
+fn included(parameters: String) -> [(&'static str, String); 2] {
+    [(FILE, parameters), (PG_CTL_FILE, PG_CTL.to_owned())]
+}
+
+/// All parameters of a shard, as a file.
+pub fn all(shard: &MultiShardSpec) -> String {
+    configuration(&with_those_of_operator(shard))
 }
 
 /// The parameters as PostgreSQL reads them.
@@ -93,12 +100,22 @@ fn configuration(parameters: &StringMap) -> String {
     parameters.iter().map(line).collect()
 }
 
-/// The parameters whose change restarts the instances: all except the sizes of the WAL that are derived from the
-/// sizes of the volumes.
+/// True if a change of this parameter restarts the instances of a shard.
+pub fn needs_restart(shard: &MultiShardSpec, parameter: &str) -> bool {
+    // `pg_ctl.sh` turns that one off by an option, unless the file has it.
+    !shard.pods.has(Feature::Reload)
+        || !is_reloadable(parameter)
+        || parameter.eq_ignore_ascii_case("restart_after_crash")
+}
+
+/// The parameters whose change restarts the instances. The sizes of the WAL that are derived from the sizes of the
+/// volumes never do.
 pub fn read_at_start(shard: &MultiShardSpec) -> String {
     let log = log_sizes(shard.pools.iter().map(|pool| &pool.data_volume_claim_template));
     let mut parameters = with_those_of_operator(shard);
-    parameters.retain(|name, value| !log.iter().any(|(sized, size)| name == sized && value == size));
+    parameters.retain(|name, value| {
+        needs_restart(shard, name) && !log.iter().any(|(sized, size)| name == sized && value == size)
+    });
     configuration(&parameters)
 }
 

@@ -4,6 +4,9 @@ use multigres_crds::range::Range;
 use multigres_crds::v1alpha1::{HbaMethod, HbaRule, HbaType, MultiShardSpec};
 use multigres_planner::logins::{MONITOR, POOLER};
 
+/// Key of the rules in the ConfigMap.
+pub const FILE: &str = "pg_hba_own.conf";
+
 /// The file for the ConfigMap of a shard. It begins with the roles of the components, so that no rule locks them out.
 pub fn file(shard: &MultiShardSpec) -> Option<(&'static str, String)> {
     if shard.pg_hba.is_empty() {
@@ -16,7 +19,7 @@ pub fn file(shard: &MultiShardSpec) -> Option<(&'static str, String)> {
          local all pg_isready scram-sha-256\n"
     );
     text.extend(shard.pg_hba.iter().filter_map(line));
-    Some(("pg_hba_own.conf", text))
+    Some((FILE, text))
 }
 
 /// A rule as PostgreSQL reads it. An invalid address, with which the server would not start, admits nobody.

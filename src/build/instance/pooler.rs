@@ -8,14 +8,14 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, ResolvedContainer, SecretKeyReference, ShardPool, StringMap};
 use multigres_crds::{defaults, names};
 use multigres_planner::logins::MONITOR;
-use sha2::{Digest, Sha256};
 
 use super::parameters::{self, CONFIGURATION_PATH};
 use super::{
     bucket_check, direct, entry, first_backup, first_copy, hang, initdb, key_reload, own_image, pg_hba,
-    pgbackrest, pooler_role, recovery, user_name, wrapped,
+    pgbackrest, pooler_role, recovery, reload, user_name, wrapped,
 };
 use crate::build::container::{ComponentContainer, container, env, http_get, port};
+use crate::build::digest::digest;
 use crate::build::observability::{with_metrics, with_pgctld_metrics};
 use crate::build::pod::Pod;
 use crate::build::ports::{
@@ -80,12 +80,12 @@ pub struct Pooler<'a> {
 }
 
 impl<'a> Pooler<'a> {
-    /// Builds the pod template. Its digest of the configuration changes when PostgreSQL must be restarted. This
-    /// includes parameters that a server could reload, because Multigres v0.1.0 does not report if it has reloaded
-    /// them. Scripts that are read each time are not part of the digest.
+    /// Builds the pod template. Its digest of the configuration changes when PostgreSQL must be restarted. Scripts
+    /// that are read each time are not part of it.
     pub fn template(self) -> PodTemplateSpec {
         let is_configured = parameters::are_included(self.shard);
-        let (_, rules) = pg_hba::file(self.shard).unwrap_or_default();
+        let rules = pg_hba::file(self.shard).filter(|_| !self.shard.pods.has(Feature::Reload));
+        let (_, rules) = rules.unwrap_or_default();
         let configuration = [PG_HBA, &rules, &parameters::read_at_start(self.shard)].concat();
         let (pool, settings) = (self.pool, &self.shard.pods);
         let mut template = self.pod().template();
@@ -183,7 +183,7 @@ impl<'a> Pooler<'a> {
         } else {
             wrapped::start(container, self.shard, self.pool)
         };
-        own_image::with_programs(self.pool, container)
+        own_image::with_programs(self.pool, reload::in_pgctld(container, self.shard))
     }
 
     fn multipooler(&self) -> Container {
@@ -327,6 +327,7 @@ impl<'a> Pooler<'a> {
         }
         volumes.extend(key_reload::volume(self.shard).map(|(volume, _)| volume));
         volumes.extend(repository::authority(self.shard).map(|(volume, _)| volume));
+        volumes.extend(reload::volume(self.shard));
         volumes.extend(first_backup::volume(self.shard));
         volumes.extend(own_image::volume(self.pool));
         volumes.extend(direct::volume(self.shard));
@@ -340,10 +341,4 @@ impl<'a> Pooler<'a> {
 /// address changes.
 pub fn pooler_host(pod: &str, namespace: &str, env: &Environment) -> String {
     format!("{pod}.{namespace}.svc.{}", env.cluster_domain)
-}
-
-/// A short digest that is the same in every version of the operator.
-pub fn digest(text: &str) -> String {
-    let bits = Sha256::digest(text)[..8].iter().fold(0_u64, |bits, byte| bits << 8 | u64::from(*byte));
-    format!("{bits:016x}")
 }

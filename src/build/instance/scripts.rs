@@ -10,6 +10,7 @@ pub const FILES: &[(&str, &str)] = &[
     (RESTORE_WAL_FILE, RESTORE_WAL),
     (ENTRY, include_str!("../../pod/live/instance.sh")),
     ("refresh.sh", include_str!("../../pod/live/refresh.sh")),
+    ("reload.sh", include_str!("../../pod/live/reload.sh")),
     ("archive_wal.sh", include_str!("../../pod/live/archive_wal.sh")),
     ("prefetch.sh", include_str!("../../pod/live/prefetch.sh")),
 ];

@@ -59,6 +59,8 @@ fn the_samples_cover_every_field_of_the_schema() {
     let mut paths = Vec::new();
     leaves(version.pointer("/schema/openAPIV3Schema/properties/spec").unwrap(), &mut Vec::new(), &mut paths);
     assert!(paths.len() > 150, "{}", paths.len());
+    // Admission refuses this field for etcd.
+    paths.retain(|path| !path.join(".").ends_with("managedSpec.dataVolumeClaimTemplate.growUpTo"));
     paths.retain(|path| !specs.iter().any(|spec| has(spec, path)));
     let missing: Vec<String> = paths.iter().map(|path| path.join(".")).collect();
     assert!(missing.is_empty(), "add these fields to tests/samples/every-field.yaml: {missing:#?}");

@@ -28,6 +28,7 @@ use super::shards::{ShardChoice, about};
 use super::target::Target;
 use super::{INTERRUPTED, follow, print_line};
 use crate::cli::Exit;
+use crate::impact::lost_slots;
 
 /// Let another instance of a database, or of one of its shards, become primary
 ///
@@ -53,6 +54,9 @@ pub struct Args {
 pub async fn run(session: &Session, args: &Args) -> Exit {
     let (shard, primary) = movable_primary(session, args).await?;
     let unit = Unit::of(&shard.spec.names()).to_string();
+    if let Some(loss) = shard.status.as_ref().and_then(|status| lost_slots(&status.logical_slots)) {
+        eprintln!("warning: {loss}");
+    }
     if !args.yes {
         let effect = if shard.spec.paused { "fail" } else { "wait" };
         if !confirmed(&format!(

@@ -45,6 +45,14 @@ async fn grow_claim(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> 
     adapt(cx, manifest, &live, &wanted, None).await
 }
 
+/// Requests a size for a claim. Returns false if it requests that much already.
+pub async fn raise(cx: &Context, namespace: &str, name: &str, size: &Quantity) -> Result<bool, Trouble> {
+    let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), namespace);
+    let live = claims.get_opt(name).await.map_err(|error| unanswered(name, &error))?;
+    let Some(live) = live.filter(|live| is_smaller(live, size)) else { return Ok(false) };
+    request(&claims, &live, size).await.map(|()| true)
+}
+
 /// Replaces a claim that was never bound, or grows one. Returns false if neither is needed or possible.
 async fn adapt(
     cx: &Context,
@@ -299,11 +307,12 @@ async fn request(
             Reason::VolumeNotExpandable,
             format!("volume {name} cannot grow to {}: {}", storage.0, status.message),
         )),
-        Err(error) => Err(Trouble::passing(
-            Reason::ApiServerUnreachable,
-            format!("volume {name}: {}", api_error::message(&error)),
-        )),
+        Err(error) => Err(unanswered(&name, &error)),
     }
+}
+
+fn unanswered(claim: &str, error: &kube::Error) -> Trouble {
+    Trouble::passing(Reason::ApiServerUnreachable, format!("volume {claim}: {}", api_error::message(error)))
 }
 
 /// The size that a claim requests.

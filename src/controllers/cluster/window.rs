@@ -203,6 +203,7 @@ fn grow(volume: &mut VolumeClaimTemplate, wanted: &VolumeClaimTemplate) {
     if size(wanted) > size(volume) {
         volume.resources.requests.storage.clone_from(&wanted.resources.requests.storage);
     }
+    volume.grow_up_to.clone_from(&wanted.grow_up_to);
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! Watches the instances for harm from their administration, and undoes it. This runs in the background, because an instance
-//! that hangs must not delay an election.
+//! Inspects the instances, and undoes harm from their administration. Reloads and measurements follow each inspection. This
+//! runs in the background, because an instance that hangs must not delay an election.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,11 +10,11 @@ use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, PARAMETERS_OVERRIDDEN, PoolType};
 use multigres_planner::settings::review;
-use multigres_planner::shard::ShardState;
+use multigres_planner::shard::{Pod, ShardState};
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::{quote, shorten};
 
-use super::Context;
+use super::{Context, reload, space};
 use crate::build::direct;
 use crate::controllers::child::topology;
 use crate::events::EventReason;
@@ -23,12 +23,16 @@ use crate::topology::{Access, Error, Finding, Inspection, PoolerId, Roles};
 
 /// Shortest time between two inspections. The poll of a shard starts the next one.
 const INTERVAL: Duration = Duration::from_secs(5);
+/// The same, while a reload is imminent or a volume fills quickly.
+const SHORT_INTERVAL: Duration = Duration::from_millis(900);
 
 /// The results of the inspections of a shard.
 #[derive(Default)]
 pub struct Inspected {
     began: Option<Moment>,
     is_running: bool,
+    /// The uids of the pods when the results were asked for.
+    uids: BTreeMap<String, String>,
     results: Results,
 }
 
@@ -38,6 +42,8 @@ struct Results {
     lost: Option<Trouble>,
     /// True if the main database does not exist.
     is_dropped: bool,
+    /// True if a primary has answered.
+    has_primary: bool,
     /// The last answer of each pod.
     answers: BTreeMap<String, Inspection>,
 }
@@ -52,28 +58,63 @@ pub fn is_dropped(shard: &MultiShard, cx: &Context) -> bool {
     cx.memory.with(shard, |known| known.inspected.results.is_dropped)
 }
 
-/// Begins an inspection if one is due. Returns the problems and the condition that the last one has found.
-pub fn follow(
-    shard: &MultiShard,
-    cx: &Context,
-    state: &ShardState,
-) -> (Vec<Trouble>, Option<ConditionState>) {
+impl Inspected {
+    /// The digest of the configuration that a pod was last seen with.
+    pub fn configuration(&self, pod: &Pod) -> Option<&String> {
+        self.results
+            .answers
+            .get(&pod.name)
+            .filter(|_| self.uids.get(&pod.name) == Some(&pod.uid))?
+            .configuration
+            .as_ref()
+    }
+}
+
+/// What the last inspection has found.
+pub struct Findings {
+    pub troubles: Vec<Trouble>,
+    /// The condition about `ALTER SYSTEM`.
+    pub overridden: Option<ConditionState>,
+    pub reload: reload::Progress,
+    /// The logical slots of the primary, if they are known.
+    pub slots: Option<Vec<String>>,
+    /// True if the next inspection should follow soon.
+    pub is_hurried: bool,
+}
+
+/// Begins an inspection if one is due. `may_grow` tells if volumes can grow.
+pub fn follow(shard: &MultiShard, cx: &Context, state: &ShardState, may_grow: bool) -> Findings {
+    let (Results { lost, answers, .. }, fills) = cx.memory.with(shard, |known| {
+        let Inspected { results, uids, .. } = &mut known.inspected;
+        let is_there =
+            |pod: &String| state.pods.iter().any(|it| it.name == *pod && uids.get(pod) == Some(&it.uid));
+        results.answers.retain(|pod, _| is_there(pod));
+        (results.clone(), known.space.values().any(|reading| reading.is_urgent(state.now)))
+    });
+    let reload = reload::progress(shard, cx, state, &answers);
+    let is_hurried = reload.is_imminent || (may_grow && fills);
     // The first backup of a shard is made before its tables exist.
     let has_begun = state.roles.primary.is_some() || state.roles.promised > Some(0);
-    let Results { lost, answers, .. } = cx.memory.with(shard, |known| {
+    cx.memory.with(shard, |known| {
         let inspected = &mut known.inspected;
-        inspected.results.answers.retain(|pod, _| state.pods.iter().any(|it| it.name == *pod));
         if has_begun
             && !(inspected.is_running || state.handovers.is_under_way)
-            && state.now.is_due(inspected.began, INTERVAL)
+            && state.now.is_due(inspected.began, if is_hurried { SHORT_INTERVAL } else { INTERVAL })
         {
             (inspected.began, inspected.is_running) = (Some(state.now), true);
+            inspected.uids = state.pods.iter().map(|pod| (pod.name.clone(), pod.uid.clone())).collect();
             cx.memory.tasks.spawn(run(shard.clone(), cx.clone(), state.roles.clone()));
         }
-        inspected.results.clone()
     });
     let faults = answers.iter().filter_map(|(pod, answer)| fault(pod, answer));
-    (lost.into_iter().chain(faults).collect(), overridden(shard, &answers))
+    let primary = state.roles.primary.as_ref().and_then(|pod| answers.get(pod)).filter(|it| it.is_primary);
+    Findings {
+        troubles: lost.into_iter().chain(faults).chain(reload.refusal.clone()).collect(),
+        overridden: overridden(shard, &answers),
+        reload,
+        slots: primary.map(|answer| answer.logical_slots.clone()),
+        is_hurried,
+    }
 }
 
 fn fault(pod: &str, answer: &Inspection) -> Option<Trouble> {
@@ -103,11 +144,16 @@ fn overridden(shard: &MultiShard, answers: &BTreeMap<String, Inspection>) -> Opt
 
 async fn run(shard: MultiShard, cx: Context, roles: Roles) {
     let before = cx.memory.with(&shard, |known| known.inspected.results.clone());
-    let mut results = before.clone();
+    let (mut results, mut has_news) = (before.clone(), false);
     if let Ok(global) = topology::of_shard(&shard, &cx).await {
-        Inspector { shard: &shard, cx: &cx, roles: &roles, global }.inspect(&mut results).await;
+        let inspector = Inspector { shard: &shard, cx: &cx, roles: &roles, global };
+        has_news = inspector.inspect(&mut results).await;
+        // Without its answer, an election may have begun.
+        if results.has_primary {
+            has_news |= reload::run(&shard, &cx, (&inspector.global, &roles), &mut results.answers).await;
+        }
     }
-    let has_changed = results != before;
+    let has_changed = has_news || results != before;
     cx.memory.with(&shard, |known| (known.inspected.results, known.inspected.is_running) = (results, false));
     if has_changed {
         cx.stores.shards.waker.wake(ObjectRef::from_obj(&shard));
@@ -122,25 +168,29 @@ struct Inspector<'a> {
 }
 
 impl Inspector<'_> {
-    async fn inspect(&self, results: &mut Results) {
-        let Self { shard, roles, global, .. } = self;
+    /// Returns true if a measurement has news.
+    async fn inspect(&self, results: &mut Results) -> bool {
+        let Self { shard, cx, roles, global } = self;
         let members: Vec<_> =
             roles.members.iter().filter(|(pod, member)| !(member.stopped || roles.is_silent(pod))).collect();
         let findings =
             join_all(members.iter().map(|(_, member)| global.inspect(&shard.spec, &member.id))).await;
         let known = roles.term.map(|term| (term, roles.subterm));
-        let (mut is_dropped, mut answers) = (false, Vec::new());
+        let (mut is_dropped, mut has_news, mut answers) = (false, false, Vec::new());
         for ((pod, member), finding) in members.into_iter().zip(findings) {
             let is_primary = roles.primary.as_ref() == Some(pod);
             match finding {
                 Some(Finding::NoDatabase) => is_dropped |= is_primary || roles.primary.is_none(),
-                Some(Finding::Answer(answer)) => {
+                Some(Finding::Answer(mut answer)) => {
                     if let Err(error) = self.repair(pod, &member.id, &answer).await {
                         tracing::warn!(%error, pod, "its settings were not repaired");
                     }
                     let poolers = roles.members.values().map(|member| &member.id);
                     answers
                         .push((answer.is_primary, answer.lacks_rule(known.filter(|_| is_primary), poolers)));
+                    has_news |= space::measure(shard, cx, global, (pod, &member.id), &answer).await;
+                    // The position is no news.
+                    answer.position = 0;
                     results.answers.insert(pod.clone(), answer);
                 }
                 None => {}
@@ -149,7 +199,7 @@ impl Inspector<'_> {
         // Standbys may lag, so they count only without a primary.
         let has_primary = answers.iter().any(|&(is_primary, _)| is_primary);
         answers.retain(|&(is_primary, _)| is_primary || !has_primary);
-        results.is_dropped = is_dropped && !has_primary;
+        (results.is_dropped, results.has_primary) = (is_dropped && !has_primary, has_primary);
         if results.is_dropped {
             results.lost = Some(self.dropped());
         } else if answers.iter().any(|&(_, lacks_rule)| !lacks_rule) {
@@ -157,6 +207,7 @@ impl Inspector<'_> {
         } else if !answers.is_empty() {
             results.lost = self.rebuild().await;
         }
+        has_news
     }
 
     fn dropped(&self) -> Trouble {
@@ -236,6 +287,16 @@ impl Inspector<'_> {
         }
         if answer.may_lose_standbys() && roles.is_led() && !shard.spec.durability_policy.is_single() {
             global.keep_standbys(id).await?;
+        }
+        for slot in
+            answer.left_slots.iter().filter(|_| roles.is_led() && roles.primary.as_deref() != Some(pod))
+        {
+            global.drop_slot(&shard.spec, id, slot).await?;
+            let note = format!(
+                "Dropped slot {} of the former primary {pod}; its consumer must start anew",
+                quote(slot)
+            );
+            cx.events.warning(&shard.object_ref(&()), EventReason::SlotDropped, note).await;
         }
         Ok(())
     }

@@ -20,6 +20,7 @@ use super::primary::Primary;
 use super::readiness::ReadySince;
 use super::superuser::memory::KnownPassword;
 use super::work::Readings;
+use super::{reload, space};
 use crate::controllers::runtime::reported::Reported;
 use crate::controllers::runtime::stores::Waker;
 use crate::memory::{Memories, PerObject};
@@ -52,6 +53,8 @@ pub(super) struct Remembered {
     pub lost: Lost,
     pub readings: Readings,
     pub inspected: Inspected,
+    pub failed_reload: Option<reload::Failure>,
+    pub space: space::Readings,
     pub primary: Primary,
     pub joined: Joined,
     pub collations: Option<Collations>,

@@ -7,7 +7,10 @@ use multigres_planner::shard::{Decision, Pool, ShardState};
 
 use super::observe::Seen;
 use super::restore::RestoreReport;
-use super::{Context, backups, certificates, drill, import, logins, restore, routes, shard_map, superuser};
+use super::{
+    Context, backups, certificates, drill, growth, import, logins, reload, restore, routes, shard_map,
+    superuser,
+};
 use crate::apply::OwnerReference;
 use crate::build::{bucket_mark, disruption_budget, first_copy};
 use crate::controllers::child::objects::apply as apply_all;
@@ -35,9 +38,10 @@ pub async fn apply(
         superuser::ensure(shard, cx, &seen.password, &seen.pods, wait, has_clients, troubles).await;
     troubles.extend(logins::ensure_monitor(shard, cx, &owner).await);
     keep_instances(shard, cx, &seen.state, decision, wanted);
-    let restore = restore::plan(shard, cx, wanted).await;
+    let restore = restore::plan(shard, cx, growth::reached(shard, cx), wanted).await;
     let drill = drill::plan(shard, cx, wanted).await;
     shard_map::pass_on(shard, cx, wanted).await;
+    reload::hold_unproven(shard, cx, &seen.state, &mut wanted.manifests).await;
     // Fake nodes run no script.
     if !cx.topology.is_absent() {
         first_copy::name_retained(shard, &volumes::retained(shard, cx, pass.built), &mut wanted.manifests);

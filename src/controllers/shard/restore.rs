@@ -1,5 +1,6 @@
 //! Restores shards: before a shard gets pods, a Job creates its first backup from that of another shard.
 
+use std::collections::BTreeMap;
 use std::mem;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -7,6 +8,7 @@ use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
+use multigres_crds::quantity::Quantity;
 use multigres_crds::v1alpha1::{self, MultiShard, RestoreFrom, Truth};
 use multigres_planner::Reason;
 use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
@@ -32,8 +34,14 @@ pub struct RestoreReport {
     pub trouble: Option<Trouble>,
 }
 
-/// Holds back the pods of a shard until its data is restored, if `restoreFrom` is set.
-pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> RestoreReport {
+/// Holds back the pods of a shard until its data is restored, if `restoreFrom` is set. `sizes` are those of its volumes,
+/// which its status may lack yet.
+pub async fn plan(
+    shard: &MultiShard,
+    cx: &Context,
+    sizes: BTreeMap<String, Quantity>,
+    wanted: &mut Wanted,
+) -> RestoreReport {
     let Some(from) = shard.spec.restore_from.as_deref() else { return RestoreReport::default() };
     let namespace = shard.namespace_str();
     let name = shard.spec.names().restore();
@@ -51,7 +59,9 @@ pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Rest
     };
     let step = situation.step();
     if let (RestoreStep::Create | RestoreStep::Await, Some(source)) = (step, &source) {
-        let objects = restore::restore(shard, from, source);
+        let mut sized = shard.clone();
+        sized.status.get_or_insert_default().grown_volumes = sizes;
+        let objects = restore::restore(&sized, from, source);
         wanted.manifests.extend(missing(objects, step == RestoreStep::Await, volume.as_ref()));
     }
     match step {

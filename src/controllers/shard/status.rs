@@ -9,15 +9,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
-use multigres_planner::shard::{Decision, Wait};
+use multigres_planner::shard::{Decision, ShardState, Wait};
 
 use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
 use super::observe::Seen;
 use super::upkeep::Done;
-use super::{Context, administration, backups, import, notices, work};
+use super::{Context, administration, backups, import, notices, space, work};
 use crate::controllers::child::{Report, StatusParts, startup_secrets};
 use crate::controllers::runtime::intervals::{POLL_INTERVAL, fast_poll};
+use crate::status::space::filling;
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
 use crate::topology::Roles;
 
@@ -27,7 +28,7 @@ pub async fn report(
     cx: &Context,
     Seen { mut state, pods, rewritten: containers, .. }: Seen,
     mut decision: Decision,
-    Done { restore, import, logins, extensions, initialized, backups }: Done,
+    Done { restore, import, logins, extensions, initialized, backups, growth }: Done,
 ) -> (Option<MultiShardStatus>, Report) {
     // A pooler without a record was not asked, and may be the primary.
     if !decision.unregistered.is_empty() && state.roles.primary.is_none() {
@@ -63,9 +64,11 @@ pub async fn report(
         restore.trouble,
         extensions,
     ];
-    let (harm, overridden) = administration::follow(shard, cx, &state);
+    let inspected = administration::follow(shard, cx, &state, growth.may_grow);
+    let (volumes, full) = space::report(shard, cx, &state, growth.may_grow);
+    let causes = full.into_iter().chain(growth.trouble).chain(inspected.troubles);
     let troubles: Vec<Trouble> =
-        harm.into_iter().chain(troubles.into_iter().flatten()).chain(logins.troubles).collect();
+        causes.chain(troubles.into_iter().flatten()).chain(logins.troubles).collect();
     // No watch reports that the shard gets a primary, or that a standby follows it.
     let is_changing = match (serving.met, following.met) {
         (Truth::True, Truth::True) => false,
@@ -73,14 +76,8 @@ pub async fn report(
         (Truth::Unknown, _) if roles.unseen.is_empty() => true,
         _ => i32::try_from(ready).is_ok_and(|ready| ready >= state.durability.copies()),
     };
-    let is_busy = (decision.rollout_wait.is_some() && !state.is_paused)
-        || decision.proven_roles.is_some()
-        || state.handovers.is_under_way
-        || (roles.vacancy.is_some() && !state.is_paused)
-        || import
-            .as_ref()
-            .is_some_and(|import| matches!(import.step, ImportStep::CuttingOver | ImportStep::Stopping))
-        || decision.switchover.is_some()
+    let is_busy = is_busy(&state, &decision, import.as_ref())
+        || inspected.is_hurried
         || (is_changing && troubles.is_empty());
     let repository = backups.as_ref().and_then(|backups| backups.repository.clone());
     let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
@@ -93,12 +90,14 @@ pub async fn report(
         requirements: vec![serving, following],
         awaits: work::follow(shard, cx, &state)
             .or(stuck)
-            .or_else(|| wait.map(|wait| (wait.reason(), wait.to_string()))),
+            .or_else(|| wait.map(|wait| (wait.reason(), wait.to_string())))
+            .or(inspected.reload.awaits),
         conditions: [
             rewritten(&containers).filter(|_| !state.is_paused),
             restore.condition,
             backed_up,
-            overridden,
+            inspected.overridden,
+            filling(&volumes),
         ]
         .into_iter()
         .flatten()
@@ -125,9 +124,22 @@ pub async fn report(
         password_version: version.or(before.password_version),
         bucket_credentials: bucket_credentials.or(before.bucket_credentials),
         switchover: answered.or(before.switchover),
+        configuration: inspected.reload.confirmed,
+        volumes,
+        grown_volumes: growth.reached,
+        logical_slots: inspected.slots.unwrap_or(before.logical_slots),
         ..before
     };
     (Some(found), report)
+}
+
+/// True while work goes on whose end no watch reports.
+fn is_busy(state: &ShardState, decision: &Decision, import: Option<&ImportStatus>) -> bool {
+    ((decision.rollout_wait.is_some() || state.roles.vacancy.is_some()) && !state.is_paused)
+        || decision.proven_roles.is_some()
+        || state.handovers.is_under_way
+        || import.is_some_and(|import| matches!(import.step, ImportStep::CuttingOver | ImportStep::Stopping))
+        || decision.switchover.is_some()
 }
 
 /// Completes the status that a pass has `found`. A shard that is being deleted has no pass.

@@ -4,6 +4,7 @@ use multigres_crds::v1alpha1::{ImportStatus, MultiShard, Truth};
 use multigres_planner::shard::{Decision, ShardState};
 
 use super::backups::{self, BackupReport};
+use super::growth::{self, Growth};
 use super::logins::{self, LoginReport};
 use super::restore::RestoreReport;
 use super::{Context, act, administration, extensions, gateway_connections, import, reserve};
@@ -23,9 +24,10 @@ pub struct Done {
     pub initialized: Truth,
     /// The backups, once it has data.
     pub backups: Option<BackupReport>,
+    pub growth: Growth,
 }
 
-/// The upkeep of connections, registrations, extensions, logins and backups.
+/// The upkeep of volumes, connections, registrations, extensions, logins and backups.
 pub async fn of_database(
     shard: &MultiShard,
     cx: &Context,
@@ -35,6 +37,7 @@ pub async fn of_database(
     (restore, import): (RestoreReport, Option<ImportStatus>),
 ) -> Done {
     gateway_connections::announce(shard, cx, &state.roles).await;
+    let growth = growth::keep_up(shard, cx, state).await;
     reserve::keep_free(shard, cx, state).await;
     act::deregister(shard, cx, state, &decision.departures).await;
     pass.result.troubles.extend(register_poolers(shard, cx, &decision.unregistered).await.err());
@@ -50,7 +53,7 @@ pub async fn of_database(
         Truth::True => Some(backups::keep_up(shard, cx, state, decision).await),
         Truth::False | Truth::Unknown => None,
     };
-    Done { restore, import, logins, extensions, initialized, backups }
+    Done { restore, import, logins, extensions, initialized, backups, growth }
 }
 
 /// True if the shard ever had data, whatever is observed later. False only if no instance has ever run and no volume

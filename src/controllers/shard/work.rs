@@ -18,6 +18,7 @@ use tokio::time::timeout;
 use super::Context;
 use crate::controllers::child::topology;
 use crate::events::EventReason;
+use crate::status::space::Usage;
 use crate::status::work::{self, Step};
 
 /// Shortest time between two readings of a pod.
@@ -90,6 +91,9 @@ async fn read(shard: MultiShard, cx: Context, pod: Pod, member: PoolerState) {
             None => Work::Idle,
         };
         known.planner.note_work(&pod.uid, work, now);
+        if let Some(usage) = log.as_deref().and_then(work::space).and_then(Usage::read) {
+            known.space.entry(pod.name.clone()).or_default().note_start(&usage, now);
+        }
         (reading.at, reading.is_read) = (Some(now), true);
         if log.is_some() {
             reading.step = step;

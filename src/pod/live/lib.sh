@@ -30,6 +30,7 @@ ARCHIVE_TIMEOUT=$VOLUME/archive-timeout
 PREFETCHED=$VOLUME/prefetched
 HAS_POOLER_ROLE=$PGDATA/has_pooler_role
 SINGLE=$PGDATA/multigres/single
+RULES=$VOLUME/pg_hba.conf
 
 # Bytes of a segment.
 SEGMENT=16777216
@@ -56,6 +57,35 @@ has_line() {
 include() {
     line="include_if_exists = '$1'"
     has_line "$PGDATA/postgresql.conf" -xF "$line" || printf '\n%s\n' "$line" >>"$PGDATA/postgresql.conf"
+}
+
+# A pod with the directory $OWN_SETTINGS has a copy of the parameters there, which only `reload.sh` changes. Writes the file
+# with which its server starts: that of the data, with this copy in place of the ConfigMap's.
+write_main_settings() {
+    [ -n "${OWN_SETTINGS:-}" ] || return 0
+    sed -e "/^include_if_exists = '.*\/postgresql.conf'$/s|'.*'|'$OWN_SETTINGS/postgresql.conf'|" \
+        -e "s|^\(include[^']*'\)\([^/]\)|\1$PGDATA/\2|" "$PGDATA/postgresql.conf" \
+        >"$OWN_SETTINGS/main.new" && mv "$OWN_SETTINGS/main.new" "$OWN_SETTINGS/main.conf"
+}
+
+# Keeps `reload.sh` and a start apart, until `flock -u 8`.
+lock_settings() {
+    exec 8>>"$OWN_SETTINGS/lock"
+    flock -w 20 8
+}
+
+# Prints all rules for logins. $1: the file with those of the user.
+access_rules() {
+    # Only the containers of PostgreSQL and of the pooler reach the socket. So these need no restart for a new password.
+    [ -z "${POOLER_ROLE:-}" ] || echo "local all postgres,$POOLER_ROLE trust"
+    # With a user's certificate, other pods must use TLS, as at a gateway. Standbys do whenever it is offered. The exporter
+    # connects from the same pod, without it.
+    if [ -f /etc/multigres/tls/tls.key ]; then
+        sed '/ reject$/!s/^host /hostssl /' "$1" "${0%/*}/pg_hba_template.conf"
+        printf 'host all all %s scram-sha-256\n' 127.0.0.1/32 ::1/128
+    else
+        cat "$1" "$PGDATA/pg_hba.conf"
+    fi
 }
 
 # Keeps the synchronous standbys in a file that `ALTER SYSTEM` does not change.

@@ -53,36 +53,39 @@ follow_as_the_pooler() {
     fi
 }
 
-# $1: the file with the rules of the user.
-access_rules() {
-    # Only the containers of PostgreSQL and of the pooler reach the socket. So these need no restart for a new password.
-    [ -z "${POOLER_ROLE:-}" ] || echo "local all postgres,$POOLER_ROLE trust"
-    # With a user's certificate, other pods must use TLS, as at a gateway. Standbys do whenever it is offered. The exporter
-    # connects from the same pod, without it.
-    if [ -f /etc/multigres/tls/tls.key ]; then
-        sed '/ reject$/!s/^host /hostssl /' "$1" "$directory/pg_hba_template.conf"
-        printf 'host all all %s scram-sha-256\n' 127.0.0.1/32 ::1/128
-    else
-        cat "$1" "$PGDATA/pg_hba.conf"
-    fi
+# The operator drops these slots once the instance follows another primary.
+mark_slots_of_primary() {
+    set -- "$PGDATA"/pg_replslot/*
+    [ -e "$1" ] && [ -f "$PGDATA/standby.signal" ] && state=$(control 'Database cluster state') || return 0
+    case $state in
+    'in production' | 'shutting down' | 'shut down' | 'in crash recovery') for slot; do touch "$slot/of-primary" || :; done ;;
+    esac
+}
+
+# A server gets the parameters and rules of the ConfigMap, unless its pod has reloaded others, which may be newer. Their
+# digest is in the first file, so it is never newer than the rules.
+copy_settings() {
+    { [ ! -e "$OWN_SETTINGS/reloaded" ] && ! has_postmaster; } || return 0
+    cat "$directory/postgresql.conf" >"$OWN_SETTINGS/first"
+    cat "$own_rules" >"$OWN_SETTINGS/pg_hba_own.conf"
+    mv "$OWN_SETTINGS/first" "$OWN_SETTINGS/postgresql.conf"
 }
 
 # True for a primary whose pooler has a role of its own, and so needs no rule for clients.
 can_wait_for_standby() {
     [ -n "${POOLER_ROLE:-}" ] && [ ! -f "$PGDATA/standby.signal" ] &&
         has_line "$BACKUP_SETTINGS" -x "pg1-user *= *$POOLER_ROLE" || return 1
-    standbys=$(postgres -C synchronous_standby_names -D "$PGDATA") || unknown synchronous_standby_names
+    standbys=$(postgres -C synchronous_standby_names -D "$PGDATA" -c "config_file=$main") || unknown synchronous_standby_names
     [ -n "$standbys" ]
 }
 
 # A primary that starts again shows the commits that were still waiting for a standby. A client that repeats one would find
 # it done, although an election can still discard it. So only the pooler's role logs in until a standby has all WAL.
 keep_clients_out() {
-    rules=$VOLUME/pg_hba.conf
-    mv "$rules" "$rules.open"
+    mv "$RULES" "$RULES.open"
     general=$(access_rules /dev/null)
-    printf '%s\n' "# start $$" "$general" | sed "s/^\([a-z]*\)  *all  *[^ ]*/\1 all $POOLER_ROLE/" >"$rules"
-    while read -r first <"$rules" && [ "$first" = "# start $$" ]; do
+    printf '%s\n' "# start $$" "$general" | sed "s/^\([a-z]*\)  *all  *[^ ]*/\1 all $POOLER_ROLE/" >"$RULES"
+    while read -r first <"$RULES" && [ "$first" = "# start $$" ]; do
         if psql -Xw -h "$SOCKETS" -U "$POOLER_ROLE" -d postgres -c "do '
             declare written pg_lsn := pg_current_wal_flush_lsn();
             begin
@@ -90,7 +93,7 @@ keep_clients_out() {
                 perform pg_sleep(0.05);
               end loop;
             end'"; then
-            mv "$rules.open" "$rules" && pg_ctl reload -D "$PGDATA"
+            mv "$RULES.open" "$RULES" && pg_ctl reload -D "$PGDATA"
         fi
         sleep 0.3 || :
     done </dev/null >/dev/null 2>&1 &
@@ -109,6 +112,8 @@ if [ "$1" = stop ] && has_postmaster; then
 fi
 
 if [ "$1" = start ]; then
+    # On a full volume, no server runs that the operator could ask.
+    stat -f -c 'multigres: space %S %b %f %a' "$VOLUME" >&2 || :
     if [ -e "$PARTLY_REWOUND" ] || has_process pg_rewind; then
         echo "the data is only partly rewound, so PostgreSQL must not start; wait for the rewind, or recreate the instance" >&2
         exit 1
@@ -124,11 +129,22 @@ if [ "$1" = start ]; then
         sh "$directory/single.sh" prepare
     fi
     remove_stale_locks
+    mark_slots_of_primary
+
+    own_rules=$directory/pg_hba_own.conf parameters=$directory/postgresql.conf main=$PGDATA/postgresql.conf
+    [ -f "$own_rules" ] || own_rules=/dev/null
+    if [ -n "${OWN_SETTINGS:-}" ]; then
+        lock_settings
+        copy_settings
+        write_main_settings
+        own_rules=$OWN_SETTINGS/pg_hba_own.conf parameters=$OWN_SETTINGS/postgresql.conf main=$OWN_SETTINGS/main.conf
+        set -- "$@" -o "-c config_file=$main"
+    fi
 
     [ ! -f "$PGDATA/standby.signal" ] || [ -f "$PGDATA/backup_label" ] || remove_foreign_histories
     # If a limit or its setting is unknown, the server checks it by itself.
     for limit in $(needed_limits); do
-        setting=$(postgres -C "${limit%=*}" -D "$PGDATA") || continue
+        setting=$(postgres -C "${limit%=*}" -D "$PGDATA" -c "config_file=$main") || continue
         [ "$setting" -ge "${limit#*=}" ] || set -- "$@" -o "-c $limit"
     done
 
@@ -137,15 +153,14 @@ if [ "$1" = start ]; then
         [ ! -f "$tls.key" ] || set -- "$@" -o "-c ssl=on -c ssl_cert_file=$tls.crt -c ssl_key_file=$tls.key"
     done
     if [ -n "${POOLER_ROLE:-}" ] || [ -f /etc/multigres/tls/tls.key ]; then
-        own_rules=$directory/pg_hba_own.conf
-        [ -f "$own_rules" ] || own_rules=/dev/null
-        access_rules "$own_rules" >"$VOLUME/pg_hba.conf"
+        access_rules "$own_rules" >"$RULES"
         if can_wait_for_standby; then keep_clients_out; fi
-        set -- "$@" -o "-c hba_file=$VOLUME/pg_hba.conf"
+        set -- "$@" -o "-c hba_file=$RULES"
     fi
+    [ -z "${OWN_SETTINGS:-}" ] || flock -u 8
 
     # After the crash of one session, the server would recover by itself, and so without `keep_clients_out`.
-    if [ -n "${POOLER_ROLE:-}" ] && ! grep -qs ^restart_after_crash "$directory/postgresql.conf"; then
+    if [ -n "${POOLER_ROLE:-}" ] && ! grep -qs ^restart_after_crash "$parameters"; then
         set -- "$@" -o "-c restart_after_crash=off"
     fi
 

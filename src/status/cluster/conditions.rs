@@ -60,9 +60,16 @@ pub(super) fn cluster_conditions(
             .map(|(reason, message)| ConditionState::new(type_, true, reason, message))
     };
     conditions.extend(
-        [CERTIFICATE_EXPIRING, VERSION_MISMATCH, COLLATION_CHANGED, PASSWORD_IS_HASH, PARAMETERS_OVERRIDDEN]
-            .into_iter()
-            .filter_map(notice),
+        [
+            CERTIFICATE_EXPIRING,
+            VERSION_MISMATCH,
+            COLLATION_CHANGED,
+            PASSWORD_IS_HASH,
+            PARAMETERS_OVERRIDDEN,
+            VOLUME_FILLING,
+        ]
+        .into_iter()
+        .filter_map(notice),
     );
     conditions.extend(waiting.or_else(|| notice(CHANGES_WAITING)));
     conditions.extend(view.paused.then(paused));

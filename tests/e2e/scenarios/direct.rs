@@ -38,7 +38,7 @@ pub async fn owner(cluster: &mut Cluster) -> anyhow::Result<Connection> {
 }
 
 /// The owner's login at a Service.
-async fn login(
+pub async fn login(
     cluster: &Cluster,
     node: &Node,
     secret: &Connection,

@@ -18,6 +18,7 @@ pub mod failover;
 mod failures;
 mod forced;
 mod further_databases;
+mod growth;
 mod handover;
 mod hang;
 mod idle_cost;
@@ -82,6 +83,7 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
         etcd::NAMESPACE,
         external::NAMESPACE,
         further_databases::NAMESPACE,
+        growth::NAMESPACE,
         handover::NAMESPACE,
         internal_tls::NAMESPACE,
         neighbors::NAMESPACE,
@@ -219,6 +221,7 @@ pub const SCENARIOS: &[Scenario] = &[
         "Foreign dumps are restored, and settings reset"
     ),
     scenario!(boundary::another_namespace_changes_nothing, "A cluster of another namespace names this etcd"),
+    scenario!(parameters::a_session_survives_ten_reloads, "Parameters and rules are reloaded"),
     scenario!(renewal::clients_get_a_renewed_certificate, "The certificate of a gateway is renewed"),
     scenario!(reads::standbys_serve_reads, "Clients read from standbys"),
     scenario!(reads::reads_fail_without_standbys, "Clients read without a standby"),
@@ -336,6 +339,10 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(
         shards::each_shard_is_restored_from_a_bucket,
         "Shards fail over, and are restored from a bucket"
+    ),
+    scenario!(
+        growth::volumes_grow_before_they_fill,
+        "Volumes grow by themselves, and fill up at their limit"
     ),
     scenario!(single::one_instance_restarts_and_becomes_three, "A database has one instance"),
     soak!(handover::two_voters_are_rolled_out, "A shard has two voters"),

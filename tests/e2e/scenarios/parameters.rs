@@ -2,14 +2,16 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use kube::ResourceExt;
 
+use super::direct::{login, owner};
 use super::failover::{another_primary, primary};
-use super::rollout::rolled_out;
+use super::rollout::{rolled_out, untouched};
 use crate::bench::{Bench, delete_namespace, two_cells};
-use crate::cluster::{Cluster, Manifest};
+use crate::cluster::{Cluster, Manifest, Seen};
 use crate::episode::Episode;
 
 /// Parameters of the spec, and some from the automatic sizing.
@@ -62,6 +64,62 @@ pub async fn parameters_reach_every_instance(bench: &mut Bench) -> anyhow::Resul
     let namespace = cluster.manifest.namespace;
     drop(cluster);
     delete_namespace(&bench.node, namespace).await
+}
+
+/// Values and rules are set, changed and removed. Then a standby refuses a value, which never reaches the primary.
+pub async fn a_session_survives_ten_reloads(bench: &mut Bench) -> anyhow::Result<()> {
+    const POOLS: &str = "        pools:\n";
+    const STATE: &str = "select current_setting('work_mem') || (select count(*) from pg_hba_file_rules \
+                         where auth_method = 'reject' and 'application' = any (user_name))";
+    let (cluster, node) = bench.cluster().await?;
+    let (secret, before) = (owner(cluster).await?, cluster.settled().await?);
+    let service = secret.keys["host"].split('.').next().unwrap_or_default();
+    let login = login(cluster, node, &secret, service).await?;
+    let session = login.connect().await?;
+    let default: String = session.query_one("show work_mem", &[]).await?.get(0);
+    let episode = Episode::begin(cluster, "ten reloads").disrupting_none();
+    let (mut written, mut times) = (POOLS.to_owned(), Vec::new());
+    let mut change = async |cluster: &mut Cluster, settings: String| {
+        let next = format!("{settings}{POOLS}");
+        cluster.change(&[(&std::mem::replace(&mut written, next.clone()), &next)]).await
+    };
+    let with = |parameter: &str| format!("        postgresql: {{parameters: {{{parameter}}}}}\n");
+    for round in 1..=10 {
+        let value = if round < 10 { format!("{}MB", 20 + round) } else { default.clone() };
+        let rejects = round % 3 == 0;
+        let rules = if rejects {
+            "        pgHba: [{type: host, roles: [application], method: reject}]\n"
+        } else {
+            ""
+        };
+        let began = Instant::now();
+        change(cluster, if round < 10 { with(&format!("work_mem: {value}")) + rules } else { String::new() })
+            .await?;
+        let seen = cluster.settled().await?;
+        times.push(began.elapsed());
+        for pod in seen.pods.iter().map(ResourceExt::name_any) {
+            let state = cluster.local_sql(&pod, &format!("copy ({STATE}) to stdout")).await?;
+            ensure!(state.trim() == format!("{value}{}", u8::from(rejects)), "Ready, but {pod} has {state}");
+        }
+        ensure!(session.query_one("show work_mem", &[]).await?.get::<_, String>(0) == value);
+        ensure!(login.connect().await.is_err() == rejects, "a new session in round {round}");
+    }
+    times.sort_unstable();
+    cluster.report.time("From a changed value to Ready, the median", times[times.len() / 2]);
+
+    change(cluster, with("work_mem: 9MB, session_preload_libraries: nowhere")).await?;
+    let names_it = |seen: &Seen| {
+        seen.condition("Stalled").is_some_and(|it| it.1 == "ParametersRefused" && it.2.contains("nowhere"))
+    };
+    cluster.until("the status names the value", names_it).await?;
+    ensure!(session.query_one("show work_mem", &[]).await?.get::<_, String>(0) == default);
+    let files =
+        cluster.kubectl(&["get", "configmaps", "-o", r"jsonpath={.items[*].data.postgresql\.conf}"]).await?;
+    ensure!(files.contains("work_mem") && !files.contains("nowhere"), "new pods would get {files}");
+    change(cluster, String::new()).await?;
+    episode.end(cluster).await?;
+    ensure!(untouched(&before, &cluster.see().await?, false).is_empty(), "pods were replaced");
+    Ok(())
 }
 
 async fn every_instance_has_them(cluster: &Cluster) -> anyhow::Result<()> {

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::failover::{another_primary, primary};
 use crate::bench::Bench;
-use crate::cluster::{Cluster, PATIENCE};
+use crate::cluster::{Cluster, PATIENCE, patiently};
 use crate::episode::Episode;
 
 pub async fn kubectl_multigres_manages_a_database(bench: &mut Bench) -> anyhow::Result<()> {
@@ -22,7 +22,7 @@ pub async fn kubectl_multigres_manages_a_database(bench: &mut Bench) -> anyhow::
     let target = format!("{}/{}", cluster.manifest.cluster, cluster.manifest.database);
 
     let status = run(cluster, &plugin, &["status", cluster.manifest.cluster]).await?;
-    for part in ["takes writes", "primary", "joined", "lag"] {
+    for part in ["takes writes", "primary", "joined", "lag", "% of "] {
         ensure!(status.contains(part), "{part:?} is not in {status}");
     }
     let output = run(cluster, &plugin, &["psql", &target, "--", "--command", "select 40 + 2"]).await?;
@@ -47,10 +47,30 @@ pub async fn kubectl_multigres_manages_a_database(bench: &mut Bench) -> anyhow::
     ensure!(leads, "the report has no metrics of the operator that leads");
 
     let former = primary(cluster).await?;
+    cluster.local_sql(&former, "select pg_create_logical_replication_slot('cdc', 'pgoutput')").await?;
+    cluster.until("the status has the slot", |seen| seen.database().logical_slots == ["cdc"]).await?;
+    let restart = r#"{"spec": {"restartedAt": "2030-01-01T00:00:00Z"}}"#;
+    let (namespace, name) = (cluster.manifest.namespace, cluster.manifest.cluster);
+    let dry_run = [
+        "-n",
+        namespace,
+        "patch",
+        "multigrescluster",
+        name,
+        "--type=merge",
+        "--dry-run=server",
+        "-p",
+        restart,
+    ];
+    let said = node.kubectl().run(dry_run).await?;
+    ensure!(said.stderr.contains("will not follow the primary: cdc"), "{}", said.stderr);
     let episode = Episode::begin(cluster, "a switchover");
-    let output = run(cluster, &plugin, &["switchover", &target, "--yes"]).await?;
+    let (output, errors) = printed_by(cluster, &plugin, &["switchover", &target, "--yes"]).await?;
     ensure!(output.contains(" takes writes"), "{output}");
+    ensure!(errors.contains("will not follow the primary: cdc"), "{errors}");
     another_primary(cluster, &former).await?;
+    patiently(|| cluster.local_sql(&former, "select 1 / (count(*) = 0)::int from pg_replication_slots"))
+        .await?;
     episode.end(cluster).await
 }
 
@@ -73,6 +93,11 @@ async fn logs_are_followed(cluster: &Cluster, plugin: &Plugin, target: &str) -> 
 
 /// Runs a command in the cluster's namespace, and adds it to the report.
 pub async fn run(cluster: &Cluster, plugin: &Plugin, args: &[&str]) -> anyhow::Result<String> {
+    Ok(printed_by(cluster, plugin, args).await?.0)
+}
+
+/// The output and the errors of a command that succeeds.
+async fn printed_by(cluster: &Cluster, plugin: &Plugin, args: &[&str]) -> anyhow::Result<(String, String)> {
     let (name, rest) = args.split_first().context("a command has a name")?;
     let mut command = plugin.command([&[*name, "-n", cluster.manifest.namespace][..], rest].concat())?;
     command.stdin(Stdio::null());
@@ -81,5 +106,5 @@ pub async fn run(cluster: &Cluster, plugin: &Plugin, args: &[&str]) -> anyhow::R
     let errors = String::from_utf8_lossy(&output.stderr);
     cluster.report.command(&format!("kubectl multigres {}", args.join(" ")), &format!("{printed}{errors}"));
     ensure!(output.status.success(), "kubectl multigres {}: {errors}", args.join(" "));
-    Ok(printed)
+    Ok((printed, errors.into_owned()))
 }

@@ -26,7 +26,7 @@ const LIMITED: &str = "storageClassName: limited, resources: {requests: {storage
 /// A size that no other scenario uses.
 const LARGER: &str = "2000Mi";
 /// Fills the data volume completely.
-const FILLER: &str = "dd if=/dev/zero of=/data/filler bs=1M count=4096; sync; df -m /data";
+pub const FILLER: &str = "dd if=/dev/zero of=/data/filler bs=1M count=4096; sync; df -m /data";
 
 /// Volumes are expanded without a restart, and PostgreSQL can use the space.
 pub async fn volumes_grow_online(bench: &mut Bench) -> anyhow::Result<()> {
@@ -230,14 +230,14 @@ pub fn data_claim(pod: &Pod) -> anyhow::Result<String> {
 
 /// Uses up WAL segments without end. After it has stopped for lack of space, PostgreSQL may find a few more segments and
 /// continue.
-async fn use_up_wal(cluster: &Cluster, pod: &str) {
+pub async fn use_up_wal(cluster: &Cluster, pod: &str) {
     let switch = "select pg_logical_emit_message(true, 'filler', ''), pg_switch_wal()";
     loop {
         drop(cluster.local_sql(pod, switch).await);
     }
 }
 
-async fn have_room(cluster: &Cluster, size: &str) -> anyhow::Result<()> {
+pub async fn have_room(cluster: &Cluster, size: &str) -> anyhow::Result<()> {
     let grown = |seen: &[PersistentVolumeClaim]| {
         seen.iter().all(|claim| {
             let capacity = claim.status.as_ref().and_then(|status| status.capacity.as_ref()?.get("storage"));

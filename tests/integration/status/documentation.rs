@@ -38,6 +38,7 @@ kubectl describe multigrescluster NAME                     # conditions, childre
 | `CollationChanged` | the image sorts text differently than the one that built the indexes |
 | `PasswordIsHash` | a Secret has a hash in the place of a password |
 | `ParametersOverridden` | `ALTER SYSTEM` has given parameters [other values than the spec](parameters.md#alter-system) |
+| `VolumeFilling` | a [data volume](scaling.md#full-volumes) is 85% full |
 | `TurndownBlocked` (of a cluster) | something was removed from the spec, and `deletionProtection` keeps it |
 | `BackedUp` | backups are taken as scheduled, and the WAL archive leads from the newest one to the present ([if not](backups.md#when-backedup-is-false)) |
 | `Restored` (of a MultiShard) | the data was restored from a backup |

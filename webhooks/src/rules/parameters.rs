@@ -18,6 +18,7 @@ use crate::engine::rule::rule;
 use crate::report::{Reason, quote};
 use crate::rules::text::suggestion;
 pub(crate) use files::P07;
+pub use server::is_reloadable;
 pub(super) use server::{Server, warm};
 
 /// Path of the parameters of all databases.
@@ -204,7 +205,7 @@ fn check_sync(path: &Path<'_>, written: &Written<'_>, report: &mut Reporter<'_>)
 }
 
 rule!(
-    /// The parameters of a single transaction have no effect in the configuration, and a number that begins with 0 is octal.
+    /// The parameters of a single transaction have no effect in the configuration, and neither has `sync_replication_slots`. A number that begins with 0 is octal.
     W39 = cluster: misleading, child: misleading_of_shard
 );
 checks!(misleading, misleading_of_shard = check_effect);
@@ -213,6 +214,12 @@ fn check_effect(path: &Path<'_>, written: &Written<'_>, report: &mut Reporter<'_
     let Written { name, value, .. } = written;
     if matches!(&**name, "transaction_isolation" | "transaction_read_only" | "transaction_deferrable") {
         report.warn_of(&path.into(), format!("{name} has no effect here; did you mean default_{name}?"));
+    }
+    if name == "sync_replication_slots" && value::boolean(value) == Some(true) {
+        report.warn_of(
+            &path.into(),
+            format!("{name} has no effect: slots do not follow the primary; remove it"),
+        );
     }
     let digits = value.split(|c: char| !c.is_ascii_digit()).next().unwrap_or_default();
     if let Some(number) = integer(digits).filter(|number| digits.parse() != Ok(*number))

@@ -327,8 +327,11 @@ fn backup_fits(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                 let mut claims = group.pools.iter().filter_map(|pool| pool.fields.data_volume_claim_template);
                 claims.any(|claim| ptr::eq(claim, volume.claim))
             });
-            let storage =
-                volume.claim.resources.requests.storage.as_ref().filter(|_| !volume.is_for_backups());
+            // A volume that may grow begins with the size of its source.
+            let limit = volume.claim.grow_up_to.as_ref().filter(|_| restore.template().is_some());
+            let storage = limit
+                .or(volume.claim.resources.requests.storage.as_ref())
+                .filter(|_| !volume.is_for_backups());
             let Some((group, storage)) = group.zip(storage) else { return };
             let parts = restore.parts(&backup).filter(|part| part.table_group == group.name);
             let Some(needed) = parts.filter_map(|part| part.size_bytes).max() else { return };
@@ -340,7 +343,7 @@ fn backup_fits(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                     size(needed)
                 );
                 report.error(
-                    path().fields("resources.requests.storage"),
+                    path().fields(if limit.is_some() { "growUpTo" } else { "resources.requests.storage" }),
                     Reason::Invalid,
                     &storage.0,
                     message,

@@ -55,16 +55,20 @@ fn classes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             None => format!("no default StorageClass exists: pods wait until you create one ({uses})"),
         });
     }
+    let mut growing: Vec<&StorageClass> = Vec::new();
     each_kept_volume(cx, |kept| {
         let size = |volume: Volume<'_>| volume.claim.resources.requests.storage.as_ref()?.value();
-        let fixed: Option<&StorageClass> = class_of(kept.new).filter(|class| !class.expandable);
-        if let Some(class) = fixed.filter(|_| size(kept.new) > size(kept.old)) {
-            report.warn(format!(
-                "StorageClass {} does not allow expansion: its volumes do not grow; set allowVolumeExpansion",
-                quote(&class.name)
-            ));
-        }
+        growing.extend(class_of(kept.new).filter(|_| size(kept.new) > size(kept.old)));
     });
+    cx.new.each_volume(&mut |_, volume| {
+        growing.extend(class_of(volume).filter(|_| volume.claim.grow_up_to.is_some()));
+    });
+    for class in known.iter().filter(|class| !class.expandable && growing.contains(class)) {
+        report.warn(format!(
+            "StorageClass {} does not allow expansion: its volumes do not grow; set allowVolumeExpansion",
+            quote(&class.name)
+        ));
+    }
 }
 
 rule!(

@@ -35,10 +35,11 @@ const BACKUP_CLAIM: &str = "filesystem.volumeClaimTemplate";
 /// The field of a pool with its volume claim.
 const CLAIM: &str = "dataVolumeClaimTemplate";
 const STORAGE: &str = "resources.requests.storage";
+const LIMIT: &str = "growUpTo";
 
 rule!(
-    /// Every volume has an access mode and a size above zero.
-    C13 = { claim: check_claim, backup: backup_claim }, cluster: claims_of_cluster
+    /// Every volume has an access mode and a size above zero. Its `growUpTo` is no smaller, and etcd has none.
+    C13 = { claim: check_claim, backup: backup_claim }, cluster: claims_of_cluster, child: claims_of_child
 );
 
 fn backup_claim(path: &Path<'_>, backup: &Backup, report: &mut Reporter<'_>) {
@@ -68,6 +69,31 @@ fn check_volume(path: &Path<'_>, claim: &VolumeClaimTemplate, usual: AccessMode,
         return report.error(&storage, Reason::Required, "", message);
     };
     check_storage(&storage, size, report);
+    let Some(limit) = &claim.grow_up_to else { return };
+    let path = path.field(LIMIT);
+    check_storage(&path, limit, report);
+    if limit.value().is_some_and(|bytes| bytes.0 > 0 && Some(bytes) < size.value()) {
+        let (limit, size) = (quote(&limit.0), quote(&size.0));
+        report.error(
+            &path,
+            Reason::Invalid,
+            &limit,
+            format!("{limit} is less than the request; use {size} or more"),
+        );
+    }
+}
+
+fn check_growth(volumes: &impl Volumes, report: &mut Reporter<'_>) {
+    volumes.each_volume(&mut |path, volume| {
+        if volume.database().is_none() && volume.claim.grow_up_to.is_some() {
+            let message = "the volumes of etcd do not grow by themselves; remove it";
+            report.error(path().field(LIMIT), Reason::Forbidden, "", message);
+        }
+    });
+}
+
+fn claims_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
+    check_growth(&cx.new, report);
 }
 
 fn check_storage(path: &Path<'_>, size: &Quantity, report: &mut Reporter<'_>) {
@@ -87,6 +113,7 @@ fn claims_of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     if let Some(size) = databases.and_then(|databases| databases.backup_volume_size.as_ref()) {
         check_storage(&BACKUP_SIZE, size, report);
     }
+    check_growth(&cx.new, report);
     for (database, pool) in cx.new.pools() {
         let inherits = matches!(pool.origin, Origin::Replica { .. });
         let inherited = || database.entry_path(pool).field("primary").field(CLAIM);

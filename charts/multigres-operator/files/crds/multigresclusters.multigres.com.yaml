@@ -730,6 +730,10 @@ spec:
                               type: string
                             maxItems: 4
                             type: array
+                          growUpTo:
+                            description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                            nullable: true
+                            x-kubernetes-int-or-string: true
                           resources:
                             description: The size of the volume.
                             properties:
@@ -1679,6 +1683,10 @@ spec:
                                             type: string
                                           maxItems: 4
                                           type: array
+                                        growUpTo:
+                                          description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                                          nullable: true
+                                          x-kubernetes-int-or-string: true
                                         resources:
                                           description: The size of the volume.
                                           properties:
@@ -1886,8 +1894,8 @@ spec:
                         additionalProperties:
                           type: string
                         description: |-
-                          Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change restarts the instances one at
-                          a time.
+                          Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change is reloaded if PostgreSQL
+                          can do so. Otherwise, and before `workloadRevision` 8, it restarts the instances one at a time.
                         maxProperties: 128
                         type: object
                       sizing:
@@ -1965,6 +1973,10 @@ spec:
                                             type: string
                                           maxItems: 4
                                           type: array
+                                        growUpTo:
+                                          description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                                          nullable: true
+                                          x-kubernetes-int-or-string: true
                                         resources:
                                           description: The size of the volume.
                                           properties:
@@ -2642,7 +2654,7 @@ spec:
                             pgHba:
                               description: |-
                                 Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
-                                password is enough. A change restarts the instances one at a time.
+                                password is enough. A change applies to new sessions. Before `workloadRevision` 8, it restarts the instances.
                               items:
                                 description: A rule of `pg_hba.conf`.
                                 properties:
@@ -2716,6 +2728,10 @@ spec:
                                               type: string
                                             maxItems: 4
                                             type: array
+                                          growUpTo:
+                                            description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                                            nullable: true
+                                            x-kubernetes-int-or-string: true
                                           resources:
                                             description: The size of the volume.
                                             properties:
@@ -3417,6 +3433,10 @@ spec:
                                               type: string
                                             maxItems: 4
                                             type: array
+                                          growUpTo:
+                                            description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                                            nullable: true
+                                            x-kubernetes-int-or-string: true
                                           resources:
                                             description: The size of the volume.
                                             properties:
@@ -4143,8 +4163,8 @@ spec:
                                   additionalProperties:
                                     type: string
                                   description: |-
-                                    Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change restarts the instances one at
-                                    a time.
+                                    Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change is reloaded if PostgreSQL
+                                    can do so. Otherwise, and before `workloadRevision` 8, it restarts the instances one at a time.
                                   maxProperties: 128
                                   type: object
                                 sizing:
@@ -4524,6 +4544,10 @@ spec:
                                                     type: string
                                                   maxItems: 4
                                                   type: array
+                                                growUpTo:
+                                                  description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                                                  nullable: true
+                                                  x-kubernetes-int-or-string: true
                                                 resources:
                                                   description: The size of the volume.
                                                   properties:
@@ -5323,6 +5347,10 @@ spec:
                               type: string
                             maxItems: 4
                             type: array
+                          growUpTo:
+                            description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                            nullable: true
+                            x-kubernetes-int-or-string: true
                           resources:
                             description: The size of the volume.
                             properties:
@@ -7167,6 +7195,12 @@ spec:
                       - "False"
                       - Unknown
                       type: string
+                    logicalSlots:
+                      description: The logical replication slots of its primaries, at most 100. They are lost when another instance becomes the primary.
+                      items:
+                        type: string
+                      maxItems: 100
+                      type: array
                     readyInstances:
                       description: Number of instances whose PostgreSQL accepts connections.
                       format: int32

@@ -103,6 +103,10 @@ spec:
                               type: string
                             maxItems: 4
                             type: array
+                          growUpTo:
+                            description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                            nullable: true
+                            x-kubernetes-int-or-string: true
                           resources:
                             description: The size of the volume.
                             properties:
@@ -982,7 +986,7 @@ spec:
               pgHba:
                 description: |-
                   Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
-                  password is enough. A change restarts the instances one at a time.
+                  password is enough. A change applies to new sessions. Before `workloadRevision` 8, it restarts the instances.
                 items:
                   description: A rule of `pg_hba.conf`.
                   properties:
@@ -1291,6 +1295,10 @@ spec:
                             type: string
                           maxItems: 4
                           type: array
+                        growUpTo:
+                          description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                          nullable: true
+                          x-kubernetes-int-or-string: true
                         resources:
                           description: The size of the volume.
                           properties:
@@ -2414,6 +2422,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              configuration:
+                description: Digest of the parameters and the rules for logins that all instances were last seen with.
+                nullable: true
+                type: string
               copies:
                 additionalProperties:
                   description: Progress of a backup, of a restore, or of the first copy of an instance.
@@ -2456,6 +2468,11 @@ spec:
                 format: int32
                 minimum: 0.0
                 type: integer
+              grownVolumes:
+                additionalProperties:
+                  x-kubernetes-int-or-string: true
+                description: The sizes that data volumes have reached by `growUpTo`, by the name of their pool. New volumes get them too.
+                type: object
               import:
                 description: Progress of `importFrom`.
                 nullable: true
@@ -2547,6 +2564,12 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              logicalSlots:
+                description: The logical replication slots of the primary, at most 100. They are lost when another instance becomes the primary.
+                items:
+                  type: string
+                maxItems: 100
+                type: array
               observedGeneration:
                 description: Generation of the spec that this status describes. -1 until the operator has reconciled the object.
                 format: int64
@@ -2737,6 +2760,28 @@ spec:
                 required:
                 - at
                 - message
+                type: object
+              volumes:
+                additionalProperties:
+                  description: The use of an instance's data volume. It is updated when it has changed by five percent.
+                  properties:
+                    heldBy:
+                      description: "What keeps WAL in a twentieth of the volume or more: `the archive`, or `slot NAME`."
+                      nullable: true
+                      type: string
+                    sizeBytes:
+                      description: Size of its file system.
+                      format: int64
+                      type: integer
+                    usedPercent:
+                      description: The part that is used.
+                      format: int64
+                      type: integer
+                  required:
+                  - sizeBytes
+                  - usedPercent
+                  type: object
+                description: The data volume of each instance, by the name of its pod.
                 type: object
             type: object
         required:

@@ -70,6 +70,10 @@ spec:
                       type: string
                     maxItems: 4
                     type: array
+                  growUpTo:
+                    description: The size up to which the operator grows the volume, by half each time that it is 80% full. Not for etcd.
+                    nullable: true
+                    x-kubernetes-int-or-string: true
                   resources:
                     description: The size of the volume.
                     properties:

@@ -60,6 +60,25 @@ fn steps_that_lead_nowhere_are_not_awaited_forever() {
 }
 
 #[test]
+fn no_pod_is_ended_for_a_full_volume_unless_another_can_lead() {
+    let stopped: Change = |shard| shard.stop("a-0");
+    let refusing: Change = |shard| {
+        let primary = shard.roles.primary.clone().unwrap();
+        shard.member(&primary).hidden_fault = Some(HiddenFault::FullVolume);
+        shard.roles.serving_writes = Truth::False;
+    };
+    let all: Vec<String> = shard().pods.into_iter().map(|pod| pod.name).collect();
+    for (change, spared, ends) in
+        [(stopped, "", false), (stopped, "a-0", true), (refusing, "", false), (refusing, "a-0", true)]
+    {
+        let mut passes = Passes::new(shard(), change);
+        passes.memory.note_full_volumes(all.iter().filter(|pod| *pod != spared).cloned().collect());
+        let has_ended = (1..60).any(|pass| matches!(passes.at(pass * 5).action, Some(Action::End { .. })));
+        assert_eq!(has_ended, ends, "all but {spared:?} are full");
+    }
+}
+
+#[test]
 fn a_standby_may_catch_up_for_days() {
     let mut passes = Passes::new(shard(), |shard| shard.detach("a-0"));
     for hour in 0..72 {

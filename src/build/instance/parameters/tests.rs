@@ -293,7 +293,7 @@ fn run(parameters: &StringMap, action: &str, further: &[&str]) -> (Vec<String>, 
         program(&at("bin").join(name), &format!("#!/bin/sh\n{script}\n"));
     }
     beside_library(&at("etc"));
-    for (name, text) in included(parameters) {
+    for (name, text) in included(configuration(parameters)) {
         program(&at("etc").join(name), &text);
     }
     fs::write(at("data/postgresql.conf"), "port = 5432").unwrap();
@@ -309,7 +309,11 @@ fn run(parameters: &StringMap, action: &str, further: &[&str]) -> (Vec<String>, 
             .env("PGDATA", at("data"))
             .output()
             .unwrap();
-        assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+        let errors = String::from_utf8_lossy(&output.stderr);
+        let is_measured =
+            crate::status::work::space(&errors).and_then(crate::status::space::Usage::read).is_some();
+        assert!(output.status.success() && is_measured == (action == "start"), "{output:?}");
+        assert_eq!(errors.lines().count(), usize::from(is_measured), "{output:?}");
         String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect::<Vec<_>>()
     };
     let arguments = run();

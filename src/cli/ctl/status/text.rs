@@ -9,6 +9,7 @@ use multigres_webhooks::rules::text::count;
 use super::tree::{Database, Part, PodState, Role, ShardState, Tree, second};
 use crate::cli::ctl::pods::rollout_progress;
 use crate::status::progress::{bar, import_bar};
+use crate::status::space::in_words;
 
 const GOOD: Style = AnsiColor::Green.on_default();
 const BAD: Style = AnsiColor::Red.on_default();
@@ -147,7 +148,11 @@ fn backups(backup: &BackupStatus) -> String {
 fn shard(shard: &ShardState) -> Vec<Row> {
     let title = format!("shard {}/{}", shard.table_group, shard.shard);
     let state = writes(shard.serving_writes).to_owned();
-    let instances = shard.instances.iter().map(|pod| pod_row(2, pod));
+    let instances = shard.instances.iter().map(|pod| {
+        let mut row = pod_row(2, pod);
+        row.columns.extend(shard.volumes.get(&pod.name).map(|volume| format!("volume {}", in_words(volume))));
+        row
+    });
     let gateways = shard.gateways.iter().map(|pod| row_as(2, pod, "gateway"));
     let orchestrators = shard.orchestrators.iter().map(|pod| row_as(2, pod, "orchestrator"));
     let copies = shard

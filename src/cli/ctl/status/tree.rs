@@ -82,6 +82,9 @@ pub struct ShardState {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<ShardAddress>,
     pub instances: Vec<PodState>,
+    /// The data volume of each instance.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub volumes: BTreeMap<String, VolumeUse>,
     /// The pods that copy a backup.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub copies: BTreeMap<String, CopyProgress>,
@@ -209,6 +212,7 @@ fn shard(objects: &Objects, shard: &MultiShard) -> ShardState {
         serving_writes: shard.status.as_ref().map(|status| status.serving_writes).unwrap_or_default(),
         address: shard.address(),
         instances: found,
+        volumes: shard.status.as_ref().map(|status| status.volumes.clone()).unwrap_or_default(),
         copies: shard.status.as_ref().map(|status| status.copies.clone()).unwrap_or_default(),
         import: shard
             .status

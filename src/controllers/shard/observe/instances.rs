@@ -7,6 +7,7 @@ use multigres_crds::v1alpha1::{MultiShard, PoolType};
 use multigres_planner::shard::{Outdated, Pod, Pool};
 
 use crate::build::Manifest;
+use crate::build::reload::Configuration;
 use crate::controllers::shard::Context;
 use crate::observe::{Instance, ObjectKey, Observed};
 
@@ -54,6 +55,9 @@ impl Instances {
         let root = &shard.spec.global_topology.root_path;
         let is_former_root = |other: &String| other != root && *other != names::readers_root(root);
         let labeled = cx.objects.labeled(shard.namespace_str(), "Pod", &Labels::of_shard(&names).selector());
+        let is_applied =
+            shard.status.as_ref().and_then(|status| status.observed_generation) == shard.metadata.generation;
+        let wanted = Configuration::of(&shard.spec).filter(|_| is_applied && !shard.spec.paused);
         for (name, observed) in &labeled {
             let Some((mut pod, instance)) = instance(&names, &name.name, observed) else { continue };
             // If the StatefulSet of a pool is gone, its pods may still exist.
@@ -70,7 +74,11 @@ impl Instances {
                     Some((name, instance.images.get(name).filter(|runs| *runs != image)?))
                 })
                 .collect();
-            if revision.is_some() && observed.revision != revision {
+            let loaded = cx.memory.with(shard, |known| known.inspected.configuration(&pod).cloned());
+            // Its server may have started with the ConfigMap of another template.
+            let needs_restart =
+                loaded.zip(wanted.as_ref()).is_some_and(|(loaded, wanted)| wanted.needs_restart(&loaded));
+            if revision.is_some() && (observed.revision != revision || needs_restart) {
                 pod.outdated = Some(Outdated::Template);
             } else if let Some((name, _)) = others.iter().find(|(name, _)| instance.edited.contains(*name)) {
                 pod.outdated = Some(Outdated::Image((*name).to_owned()));

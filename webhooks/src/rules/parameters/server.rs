@@ -38,6 +38,12 @@ pub(crate) fn warm() {
     let _ = &*SERVERS;
 }
 
+/// True if the parameter is known, and each version of PostgreSQL that has it can reload it.
+pub fn is_reloadable(name: &str) -> bool {
+    let mut known = SERVERS.iter().filter_map(|server| server.parameter(name)).peekable();
+    known.peek().is_some() && known.all(|parameter| !parameter.needs_restart)
+}
+
 /// A server of one major version.
 pub(crate) struct Server {
     /// The major version.

@@ -131,6 +131,10 @@ fn values_without_their_apparent_effect_cause_a_warning() {
         &[
             (own(&json!({"transaction_isolation": "serializable"})), &[isolation]),
             (
+                own(&json!({"sync_replication_slots": "on"})),
+                &["sync_replication_slots has no effect: slots do not follow the primary; remove it"],
+            ),
+            (
                 own(&json!({"work_mem": "016MB"})),
                 &["work_mem: 016 is octal, and means 14; remove the leading 0"],
             ),

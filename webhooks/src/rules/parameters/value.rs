@@ -18,6 +18,8 @@ const ALL_PROCESSES: &str = "262143";
 /// A parameter of a server.
 pub(crate) struct Parameter {
     type_: ParameterType,
+    /// True if a server reads it only when it starts.
+    pub needs_restart: bool,
     /// The unit, and its factor: `(8.0, "kB")` if the parameter counts pages of 8 kB.
     unit: (f64, &'static str),
     bounds: (f64, f64),
@@ -53,7 +55,7 @@ impl Parameter {
     /// Reads a line of a server's file. None for a library.
     pub(super) fn read(line: &'static str) -> Option<(&'static str, Self)> {
         let fields: Vec<&'static str> = line.split('\t').collect();
-        let [name, type_, _, unit, least, most, options] = fields[..] else { return None };
+        let [name, type_, context, unit, least, most, options] = fields[..] else { return None };
         let type_ = match type_ {
             "bool" => ParameterType::Boolean,
             "integer" => ParameterType::Integer,
@@ -65,7 +67,8 @@ impl Parameter {
         let unit = unit.strip_prefix('8').map_or((1.0, unit), |unit| (8.0, unit));
         let bounds = (least.parse().unwrap_or(f64::MIN), most.parse().unwrap_or(f64::MAX));
         let usable = accepted::by_multigres(name).or((most == ALL_PROCESSES).then_some(accepted::PROCESSES));
-        Some((name, Self { type_, unit, bounds, options, checked: accepted::by_postgres(name), usable }))
+        let (needs_restart, checked) = (context == "postmaster", accepted::by_postgres(name));
+        Some((name, Self { type_, needs_restart, unit, bounds, options, checked, usable }))
     }
 
     /// Explains why PostgreSQL refuses a value, and what to write instead.

@@ -47,7 +47,9 @@ fn a_missing_storage_class_causes_a_warning() {
     }
     let grown = of_class(json!(null), "20Gi");
     let fixed = "StorageClass \"standard\" does not allow expansion: its volumes do not grow; set allowVolumeExpansion";
-    assert_eq!(found("W13", &grown, Some(&small()), &known(true, false)), [fixed, fixed]);
+    assert_eq!(found("W13", &grown, Some(&small()), &known(true, false)), [fixed]);
+    let limit = edit(SHORT, "/spec/pools/0/primary/dataVolumeClaimTemplate/growUpTo", json!("1Ti"));
+    assert_eq!(found("W13", &edited(small(), &[limit]), None, &known(true, false)), [fixed]);
     assert!(found("W13", &grown, Some(&small()), &known(true, true)).is_empty());
     assert!(found("W13", &small(), Some(&small()), &known(true, false)).is_empty());
     // Nothing is created, so no pod waits.

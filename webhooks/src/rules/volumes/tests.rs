@@ -13,6 +13,24 @@ fn primary(claim: Value) -> Vec<Edit> {
 }
 
 #[test]
+fn only_volumes_of_databases_grow_and_never_below_their_request() {
+    let up_to = |limit: &str| edited(volume("10Gi"), &[edit("", "/growUpTo", json!(limit))]);
+    let (limit, etcd) = (format!("Invalid {PRIMARY_PATH}.growUpTo"), "/spec/globalTopoServer");
+    create(
+        "C13",
+        &[
+            (primary(up_to("10240Mi")), &[]),
+            (primary(up_to("9Gi")), &[&limit]),
+            (primary(up_to("much")), &[&limit]),
+            (
+                vec![edit(etcd, "/managedSpec", json!({"dataVolumeClaimTemplate": up_to("1Ti")}))],
+                &["Forbidden spec.globalTopoServer.managedSpec.dataVolumeClaimTemplate.growUpTo"],
+            ),
+        ],
+    );
+}
+
+#[test]
 fn volume_claims_are_checked() {
     let storage = format!("Invalid {PRIMARY_PATH}.resources.requests.storage");
     create(

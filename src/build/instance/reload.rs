@@ -1,0 +1,87 @@
+//! The configuration that running instances reload.
+//!
+//! A kubelet updates the files of a ConfigMap within a minute or so, on all instances at once, and poolers reload for reasons
+//! of their own. So each pod has a copy in memory, which the operator replaces through `live/reload.sh`.
+
+use k8s_openapi::api::core::v1::{ConfigMap, Container, Volume};
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
+
+use super::parameters::{self, CONFIGURATION_PATH};
+use super::pg_hba;
+use crate::build::container::env;
+use crate::build::digest::digest;
+use crate::build::{Manifest, volume};
+
+const VOLUME: &str = "settings";
+const PATH: &str = "/run/settings";
+
+/// The parameters and the rules for logins of a shard.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Configuration {
+    /// The value of `multigres_operator.configuration`: a digest of what needs a restart, a slash, and one of everything.
+    pub digest: String,
+    /// The file with the parameters, which includes that one.
+    pub parameters: String,
+    /// The file with the user's rules.
+    pub rules: String,
+}
+
+impl Configuration {
+    /// None if the instances of the shard reload nothing.
+    pub fn of(shard: &MultiShardSpec) -> Option<Self> {
+        if !shard.pods.has(Feature::Reload) {
+            return None;
+        }
+        let (all, (_, rules)) = (parameters::all(shard), pg_hba::file(shard).unwrap_or_default());
+        let digest =
+            format!("{}/{}", digest(&parameters::read_at_start(shard)), digest(&format!("{all}\n{rules}")));
+        Some(Self {
+            parameters: format!("{all}multigres_operator.configuration = '{digest}'\n"),
+            digest,
+            rules,
+        })
+    }
+
+    /// True if a server that reports this digest lacks something, and needs no restart to get it.
+    pub fn reloads(&self, loaded: &str) -> bool {
+        loaded != self.digest && !self.needs_restart(loaded)
+    }
+
+    /// True if such a server lacks something that it cannot reload.
+    pub fn needs_restart(&self, loaded: &str) -> bool {
+        loaded.split('/').next() != self.digest.split('/').next()
+    }
+
+    /// The command that loads it.
+    pub fn command(&self) -> String {
+        format!("sh {CONFIGURATION_PATH}/reload.sh {}", self.digest)
+    }
+}
+
+/// The parameters for the ConfigMap of a shard.
+pub fn file(shard: &MultiShardSpec) -> String {
+    Configuration::of(shard).map_or_else(|| parameters::all(shard), |reloaded| reloaded.parameters)
+}
+
+/// Keeps the parameters and the rules of an `existing` ConfigMap among the manifests of its shard.
+pub fn keep_files(shard: &MultiShard, existing: &ConfigMap, manifests: &mut [Manifest]) {
+    for key in [parameters::FILE, pg_hba::FILE] {
+        let text = existing.data.as_ref().and_then(|data| data.get(key)).cloned();
+        parameters::set_script(shard, manifests, key, text.unwrap_or_default());
+    }
+}
+
+/// The volume for a pod's copy.
+pub fn volume(shard: &MultiShardSpec) -> Option<Volume> {
+    shard.pods.has(Feature::Reload).then(|| volume::memory(VOLUME, None))
+}
+
+/// Gives the container of pgctld that volume.
+pub fn in_pgctld(mut container: Container, shard: &MultiShardSpec) -> Container {
+    if shard.pods.has(Feature::Reload) {
+        container.env.get_or_insert_default().push(env("OWN_SETTINGS", PATH));
+        container.volume_mounts.get_or_insert_default().push(volume::mount(VOLUME, PATH));
+    }
+    container
+}

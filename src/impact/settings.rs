@@ -1,0 +1,65 @@
+//! Tells if changed settings of PostgreSQL are reloaded, or restart the instances.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use multigres_crds::resolve::Children;
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
+use multigres_webhooks::report::shorten;
+
+use super::parts::ShardName;
+use super::{Consequence, Disruption};
+use crate::build::needs_restart;
+
+/// Maximum length of a parameter's value.
+const MAX_VALUE: usize = 64;
+
+/// The setting that restarts each shard, if there is one, and the reloads.
+pub fn changed(before: &Children, after: &Children) -> (BTreeMap<ShardName, String>, Vec<Consequence>) {
+    let old_specs: BTreeMap<ShardName, _> =
+        before.shards.iter().map(|shard| (ShardName::of(&shard.spec), &shard.spec)).collect();
+    let (mut restarts, mut reloads) = (BTreeMap::new(), Vec::new());
+    for new in after.shards.iter().map(|shard| &shard.spec) {
+        let name = ShardName::of(new);
+        let Some(old) = old_specs.get(&name) else { continue };
+        let can_reload = old.pods.has(Feature::Reload) && new.pods.has(Feature::Reload);
+        let names: BTreeSet<&String> = old.parameters.keys().chain(new.parameters.keys()).collect();
+        let mut names: Vec<_> =
+            names.into_iter().filter(|it| old.parameters.get(*it) != new.parameters.get(*it)).collect();
+        let restarts_for = |parameter: &String| !can_reload || needs_restart(new, parameter);
+        names.sort_by_key(|parameter| !restarts_for(parameter));
+        let parameters = describe(&names, &old.parameters, &new.parameters);
+        let rules = (old.pg_hba != new.pg_hba).then(|| "pgHba".to_owned());
+        let restart = if can_reload && !names.first().is_some_and(|first| restarts_for(first)) {
+            let reloaded: Vec<String> = parameters.into_iter().chain(rules).collect();
+            if !reloaded.is_empty() {
+                let line = format!("{name}: reloaded without a restart ({})", reloaded.join(", "));
+                reloads.push((Disruption::Reloaded, line));
+            }
+            None
+        } else {
+            parameters.or(rules)
+        };
+        restarts.extend(restart.or_else(|| of_backups(old, new)).map(|why| (name, why)));
+    }
+    (restarts, reloads)
+}
+
+fn of_backups(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
+    let [was, is] = [old, new].map(|shard| shard.backup.s3.as_ref().map(|s3| &s3.credentials_keys));
+    let settings = [
+        ("compression", old.backup.compression != new.backup.compression),
+        ("credentialsKeys", was.zip(is).is_some_and(|(was, is)| was != is)),
+    ];
+    settings.into_iter().find(|(_, differs)| *differs).map(|(field, _)| field.to_owned())
+}
+
+/// The first of some parameters, as `name old → new`, and the number of the others.
+fn describe(names: &[&String], old: &StringMap, new: &StringMap) -> Option<String> {
+    let (first, others) = names.split_first()?;
+    let value = |parameters: &StringMap| {
+        parameters.get(*first).map_or("default".into(), |value| shorten(value, MAX_VALUE).into_owned())
+    };
+    let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+    Some(format!("{first} {} → {}{more}", value(old), value(new)))
+}

@@ -1,0 +1,50 @@
+//! Names the logical slots that an update loses, because it moves their primary.
+
+use multigres_crds::resolve::Children;
+use multigres_crds::v1alpha1::{MultiShard, MultigresCluster};
+use multigres_webhooks::report::{quote, shorten};
+
+use super::changes::Changes;
+use super::parts::parts;
+use super::{Reasons, restarts};
+use crate::build::Environment;
+
+/// Says what a change of the primary does to these slots. None if there are none.
+pub fn lost_slots(slots: &[String]) -> Option<String> {
+    let names = (!slots.is_empty()).then(|| slots.join(", "))?;
+    Some(format!("logical slots will not follow the primary: {}", shorten(&names, 200)))
+}
+
+/// One line for each database that has logical slots, and whose primary may move.
+pub fn lost(old: &MultigresCluster, new: &MultigresCluster, environment: &Environment) -> Vec<String> {
+    let databases = old.status.iter().flat_map(|status| &status.databases);
+    let losses: Vec<_> =
+        databases.filter_map(|(name, it)| Some((name, lost_slots(&it.logical_slots)?))).collect();
+    if losses.is_empty() {
+        return Vec::new();
+    }
+    let Changes { before, after, .. } = Changes::between(old, new);
+    let moves = |old: &MultiShard| {
+        let new = after.shards.iter().find(|new| new.metadata.name == old.metadata.name);
+        new.is_some_and(|new| may_move_primary(old, new, environment))
+    };
+    let is_moved =
+        |database: &String| before.shards.iter().any(|it| it.spec.database == *database && moves(it));
+    let losses = losses.into_iter().filter(|(database, _)| is_moved(database));
+    losses.map(|(database, loss)| format!("database {}: {loss}", quote(database))).collect()
+}
+
+fn may_move_primary(old: &MultiShard, new: &MultiShard, environment: &Environment) -> bool {
+    let (was, is) = (&old.spec, &new.spec);
+    let built = |shard: &MultiShard| {
+        parts(Children { shards: vec![shard.clone()], ..Children::default() }, environment)
+    };
+    let shrinks = was
+        .voting_pools()
+        .any(|pool| !is.voting_pools().any(|it| it.name == pool.name && it.replicas >= pool.replicas));
+    !is.durability_policy.is_single()
+        && (shrinks
+            || (is.switchover.is_some() && is.switchover != was.switchover)
+            || is.voting_pools().any(|pool| is.prefers(pool) && !was.prefers(pool))
+            || !restarts(&built(old), &built(new), &Reasons::default()).is_empty())
+}

@@ -1,0 +1,33 @@
+//! Runs the scripts that start a server and reload it, with real PostgreSQL.
+
+use crate::postgres::Server;
+
+const EXPECTED: &str = r#"the ConfigMap changes: 5MB|first 1
+0: 7MB|second refused
+restarted: 7MB|second refused
+0: 4MB|removed 1
+3 work_mem: 4MB|removed 1
+3 no_such: 4MB|removed 1
+3 nowhere: 4MB|removed 1
+3: 4MB|removed 1
+"removed"
+a slot
+1: 4MB|removed refused
+primary: ["cdc"] []
+a slot
+1: 4MB|removed 1
+standby: ["cdc"]
+"#;
+
+#[test]
+fn a_server_takes_a_whole_configuration_or_none_and_a_former_primary_knows_its_slots() {
+    for server in ["15", "18"].into_iter().filter_map(Server::new) {
+        let output = server
+            .command("/bin/sh")
+            .arg(format!("{}/reload/scene.sh", super::HERE))
+            .envs([("SOURCE", concat!(env!("CARGO_MANIFEST_DIR"), "/src")), ("PATH", &server.path())])
+            .output()
+            .unwrap();
+        assert_eq!(String::from_utf8_lossy(&output.stdout), EXPECTED, "{}: {output:?}", server.version);
+    }
+}
