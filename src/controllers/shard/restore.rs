@@ -59,9 +59,9 @@ pub async fn plan(
     };
     let step = situation.step();
     if let (RestoreStep::Create | RestoreStep::Await, Some(source)) = (step, &source) {
-        let mut sized = shard.clone();
-        sized.status.get_or_insert_default().grown_volumes = sizes;
-        let objects = restore::restore(&sized, from, source);
+        let mut grown = shard.clone();
+        grown.status.get_or_insert_default().grown_volumes = sizes;
+        let objects = restore::restore(&grown, from, source);
         wanted.manifests.extend(missing(objects, step == RestoreStep::Await, volume.as_ref()));
     }
     match step {

@@ -13,6 +13,7 @@ ask() {
     PGCONNECT_TIMEOUT=5 psql -XwAtq -h "$SOCKETS" -p "$PORT" -U "$POOLER_ROLE" -d postgres -c "$1" 2>"$SAID"
 }
 
+# shellcheck disable=SC2317,SC2329 # The trap calls it.
 undo() {
     for file in $FILES; do mv "$file.before" "$file" || :; done
     [ -z "${is_loaded:-}" ] || pg_ctl reload -s
