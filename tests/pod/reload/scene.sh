@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # Starts a real server with `pg_ctl.sh` as a pod does, and prints what becomes of reloads and slots. $SOURCE is the directory src.
 set -eu
+PGDATA=${PGDATA%/}
 cd "${PGDATA%/*}"
 mkdir etc own pg_sockets pgbackrest
 for script in lib reload; do cp "$SOURCE/pod/live/$script.sh" etc; done
