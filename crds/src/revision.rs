@@ -120,6 +120,8 @@ pub enum Feature {
     OwnOwners,
     /// Running instances reload changed parameters and rules for logins.
     Reload,
+    /// Logical slots can follow the primary.
+    SlotFailover,
 }
 
 impl Feature {
@@ -167,7 +169,8 @@ impl Feature {
             | Self::ParallelWal
             | Self::RequestedHugePages
             | Self::OwnOwners
-            | Self::Reload => REVISION_8,
+            | Self::Reload
+            | Self::SlotFailover => REVISION_8,
         }
     }
 

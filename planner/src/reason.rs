@@ -228,6 +228,8 @@ pub enum Reason {
     ParametersOverridden,
     /// The instances reload changed parameters or rules for logins: the standbys first, and only while a primary serves.
     Reloading,
+    /// A planned handover waits up to three minutes for copies of logical slots. Their consumers must be running.
+    AwaitingSlots,
     /// An instance refuses a changed parameter or rule for logins, so all that have not reloaded keep the former ones. Correct
     /// what the message names.
     ParametersRefused,

@@ -29,6 +29,9 @@ const GUARDED: [&str; 9] = [
     "wal_log_hints",
 ];
 
+/// The parameters without which a consumer of changes can skip commits, if slots follow the primary.
+const OF_SLOTS: [&str; 3] = ["hot_standby_feedback", "sync_replication_slots", "synchronized_standby_slots"];
+
 /// The result of [`review`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -66,7 +69,8 @@ pub fn review(shard: &MultiShardSpec, stored: &StringMap) -> Review {
         if is_expected {
             continue;
         }
-        if name == STANDBYS || GUARDED.iter().any(|start| name.starts_with(start)) {
+        let guards_slots = shard.has_slot_failover() && OF_SLOTS.contains(&name.as_str());
+        if name == STANDBYS || guards_slots || GUARDED.iter().any(|start| name.starts_with(start)) {
             review.repairs.push((name.clone(), format!("alter system reset {}", escape_identifier(name))));
         } else if name.contains('.') || name.ends_with("_command") {
             // These may be secrets.

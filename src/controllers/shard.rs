@@ -25,6 +25,7 @@ mod reload;
 mod reserve;
 mod routes;
 mod shard_map;
+mod slots;
 mod space;
 mod status;
 mod superuser;
@@ -51,6 +52,9 @@ impl Child for MultiShard {
     async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Self::Findings, Report) {
         let mut seen = observe::observe(self, cx, pass.built).await;
         space::note(self, cx, &seen.state);
+        if slots::prevent_failback(self, cx, &seen.state) {
+            seen.state.handovers.failback_after = Duration::MAX;
+        }
         let mut decision = cx.memory.with(self, |known| decide(&mut seen.state, &mut known.planner));
         decision.action.take_if(|_| administration::is_lost(self, cx));
         // These come first, because clients wait, and because the action may end the primary.
@@ -66,11 +70,14 @@ impl Child for MultiShard {
         import::guard_slot(self, cx, import.as_ref()).await;
         // The next pod of an instance needs the mark that this leaves.
         joined::inspect(self, cx, &seen.state).await;
+        let delay = slots::delay(self, cx, &seen.state, planned).await;
+        let planned = planned.filter(|_| delay.is_none());
         if has_repaired || act::attempt(self, cx, pass, &mut seen, planned).await {
             decision.activity = Activity::Steps;
         }
         let done = upkeep::of_database(self, cx, pass, &seen.state, &decision, (restore, import)).await;
-        status::report(self, cx, seen, decision, done).await
+        let (findings, report) = status::report(self, cx, seen, decision, done).await;
+        (findings, Report { awaits: delay.or(report.awaits), ..report })
     }
 
     fn status_from(&self, survey: &Survey, findings: Self::Findings, parts: StatusParts) -> Self::Status {

@@ -40,14 +40,15 @@ pub fn changed(before: &Children, after: &Children) -> (BTreeMap<ShardName, Stri
         } else {
             parameters.or(rules)
         };
-        restarts.extend(restart.or_else(|| of_backups(old, new)).map(|why| (name, why)));
+        restarts.extend(restart.or_else(|| of_others(old, new)).map(|why| (name, why)));
     }
     (restarts, reloads)
 }
 
-fn of_backups(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
+fn of_others(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
     let [was, is] = [old, new].map(|shard| shard.backup.s3.as_ref().map(|s3| &s3.credentials_keys));
     let settings = [
+        ("slotFailover", old.has_slot_failover() != new.has_slot_failover()),
         ("compression", old.backup.compression != new.backup.compression),
         ("credentialsKeys", was.zip(is).is_some_and(|(was, is)| was != is)),
     ];

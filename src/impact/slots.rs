@@ -9,17 +9,21 @@ use super::parts::parts;
 use super::{Reasons, restarts};
 use crate::build::Environment;
 
-/// Says what a change of the primary does to these slots. None if there are none.
-pub fn lost_slots(slots: &[String]) -> Option<String> {
-    let names = (!slots.is_empty()).then(|| slots.join(", "))?;
+/// Names the slots that a change of the primary loses. None if there are none.
+pub fn lost_slots(slots: &[String], following: &[String]) -> Option<String> {
+    let lost: Vec<&str> = slots.iter().filter(|slot| !following.contains(slot)).map(String::as_str).collect();
+    let names = (!lost.is_empty()).then(|| lost.join(", "))?;
     Some(format!("logical slots will not follow the primary: {}", shorten(&names, 200)))
 }
 
 /// One line for each database that has logical slots, and whose primary may move.
 pub fn lost(old: &MultigresCluster, new: &MultigresCluster, environment: &Environment) -> Vec<String> {
     let databases = old.status.iter().flat_map(|status| &status.databases);
-    let losses: Vec<_> =
-        databases.filter_map(|(name, it)| Some((name, lost_slots(&it.logical_slots)?))).collect();
+    let losses = databases.filter_map(|(name, it)| {
+        let are_kept = new.spec.database(name).is_some_and(|it| it.spec.slot_failover == Some(true));
+        Some((name, lost_slots(&it.logical_slots, if are_kept { &it.following_slots } else { &[] })?))
+    });
+    let losses: Vec<_> = losses.collect();
     if losses.is_empty() {
         return Vec::new();
     }

@@ -204,10 +204,15 @@ fn databases(view: &ClusterView) -> BTreeMap<String, DatabaseStatus> {
                 shard.status.as_ref().map(|status| (status.observed_generation, status.serving_writes));
             current(shard.metadata.generation, reported)
         }));
-        let slots: BTreeSet<&String> =
-            shards.iter().flat_map(|shard| &shard.status).flat_map(|status| &status.logical_slots).collect();
+        let statuses = || shards.iter().flat_map(|shard| &shard.status);
+        let slots: BTreeSet<&String> = statuses().flat_map(|status| &status.logical_slots).collect();
+        let logical_slots: Vec<String> = slots.into_iter().take(100).cloned().collect();
+        let follows = |slot: &&String| {
+            statuses().all(|it| !it.logical_slots.contains(slot) || it.following_slots.contains(slot))
+        };
         let status = DatabaseStatus {
-            logical_slots: slots.into_iter().take(100).cloned().collect(),
+            following_slots: logical_slots.iter().filter(follows).cloned().collect(),
+            logical_slots,
             desired_instances: *desired_instances,
             ready_instances: ready,
             serving_writes: if shards.is_empty() { Truth::False } else { serving },

@@ -51,6 +51,8 @@ pub struct Inspection {
     pub position: i64,
     /// Names of its logical slots.
     pub logical_slots: Vec<String>,
+    /// Those with the option `failover` that can be used. On a standby, only finished copies count.
+    pub failover_slots: Vec<String>,
     /// The unused slots that a standby has from its time as the primary.
     pub left_slots: Vec<String>,
     has_tables: bool,

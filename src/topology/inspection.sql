@@ -14,8 +14,14 @@ select pg_catalog.json_build_object(
     else pg_catalog.pg_current_wal_lsn() end - '0/0', 0),
   'logical_slots', array(select slot_name from pg_catalog.pg_replication_slots
     where slot_type = 'logical' and not temporary order by 1 limit 100),
-  -- `pg_ctl.sh` leaves this file.
-  'left_slots', array(select slot_name from pg_catalog.pg_replication_slots where pg_catalog.pg_is_in_recovery() and not active
+  -- Older versions lack these columns.
+  'failover_slots', array(select slot_name from pg_catalog.pg_replication_slots slot where not temporary
+    and pg_catalog.to_jsonb(slot) @> '{"failover": true, "invalidation_reason": null}'
+    and (pg_catalog.to_jsonb(slot) @> '{"synced": true}' or not pg_catalog.pg_is_in_recovery()) order by 1 limit 100),
+  -- `pg_ctl.sh` leaves this file. `slots.sh` drops what belongs to the failover of slots.
+  'left_slots', array(select slot_name from pg_catalog.pg_replication_slots slot where pg_catalog.pg_is_in_recovery() and not active
+    and not (pg_catalog.current_setting('synchronized_standby_slots', true) is not distinct from 'multigres_pause'
+      and (slot_name ~ '^multigres_' or pg_catalog.to_jsonb(slot) @> '{"failover": true}'))
     and (pg_catalog.pg_stat_file('pg_replslot/' || slot_name || '/of-primary', true)).size is not null),
   'has_tables', (select pg_catalog.count(*) = 3 from pg_catalog.pg_class
     join pg_catalog.pg_authid on pg_authid.oid = relowner and rolsuper

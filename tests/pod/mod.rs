@@ -2,6 +2,7 @@
 
 mod guards;
 mod reload;
+mod slots;
 
 use std::fs;
 use std::process::Command;
@@ -64,4 +65,14 @@ fn wal_moves_in_parallel_and_only_complete_transfers_count() {
 #[test]
 fn initdb_uses_no_huge_pages() {
     check("initdb.yaml");
+}
+
+/// Runs the scene in a directory with the data of a server. Returns what it prints, and its errors if it fails.
+fn play(server: &crate::postgres::Server, scene: &str) -> String {
+    let mut shell = server.command("/bin/sh");
+    shell.arg(format!("{HERE}/{scene}/scene.sh"));
+    shell.envs([("SOURCE", concat!(env!("CARGO_MANIFEST_DIR"), "/src")), ("PATH", &server.path())]);
+    let output = shell.output().unwrap();
+    let errors = if output.status.success() { &[][..] } else { &output.stderr };
+    String::from_utf8_lossy(&[&output.stdout, errors].concat()).into_owned()
 }

@@ -22,12 +22,6 @@ standby: ["cdc"]
 #[test]
 fn a_server_takes_a_whole_configuration_or_none_and_a_former_primary_knows_its_slots() {
     for server in ["15", "18"].into_iter().filter_map(Server::new) {
-        let output = server
-            .command("/bin/sh")
-            .arg(format!("{}/reload/scene.sh", super::HERE))
-            .envs([("SOURCE", concat!(env!("CARGO_MANIFEST_DIR"), "/src")), ("PATH", &server.path())])
-            .output()
-            .unwrap();
-        assert_eq!(String::from_utf8_lossy(&output.stdout), EXPECTED, "{}: {output:?}", server.version);
+        assert_eq!(super::play(&server, "reload"), EXPECTED, "{}", server.version);
     }
 }

@@ -123,6 +123,7 @@ spec:
       - name: short
         spec:
           replaceLostInstances: true
+          slotFailover: false
           connection: Direct
           primaryService:
             type: LoadBalancer

@@ -57,6 +57,7 @@ mod schedule_slips;
 mod schedules;
 mod shared_gateways;
 mod single_instances;
+mod slots;
 mod sources;
 mod standalone;
 mod standby_limits;
@@ -205,6 +206,7 @@ pub const RULES: &[Rule] = &[
     postgres_sizes::P05,
     parameters::P07,
     parameters::P08,
+    slots::P09,
     logins::L01,
     logins::L02,
     further_databases::L06,

@@ -80,6 +80,11 @@ pub fn parameters(
 ) -> StringMap {
     let mut parameters = match sizing(spec, database) {
         Sizing::Auto => sized(spec, database, group),
+        // The slot of a slow standby must not fill the volume of the primary.
+        Sizing::None if database.slot_failover == Some(true) => {
+            let [.., (name, size)] = log_sizes(volumes(group));
+            StringMap::from([(name.to_owned(), size)])
+        }
         Sizing::None => StringMap::new(),
     };
     for written in settings(spec, database).into_iter().rev().flatten() {
@@ -151,9 +156,12 @@ fn sized(
         ("max_replication_slots", MAX_WAL_SENDERS.sized.to_string()),
     ];
     let limits = LIMITS.map(|limit| (limit.name, limit.automatic(spec, database).to_string()));
-    let volumes = group.pools.iter().filter_map(|pool| pool.fields.data_volume_claim_template);
-    let all = sized.into_iter().chain(limits).chain(log_sizes(volumes));
+    let all = sized.into_iter().chain(limits).chain(log_sizes(volumes(group)));
     all.map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+fn volumes<'a>(group: &TableGroupSource<'a>) -> impl Iterator<Item = &'a VolumeClaimTemplate> {
+    group.pools.iter().filter_map(|pool| pool.fields.data_volume_claim_template)
 }
 
 /// Sizes of the WAL, which takes less than a third of the smallest volume. When volumes grow, a server may keep its

@@ -96,6 +96,7 @@ impl ChildResolver<'_> {
             cell: pool.cell.to_owned(),
             type_: pool.type_,
             primary_preferred: matches!(pool.origin, super::Origin::Primary { .. }),
+            slot_failover: database.slot_failover == Some(true) && pool.type_ == PoolType::Replica,
             replicas: fields.replicas(),
             data_volume_claim_template: fields.data_volume_claim_template.cloned().unwrap_or_default(),
             postgres: ResolvedContainer {

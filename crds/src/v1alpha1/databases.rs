@@ -168,6 +168,10 @@ pub struct DatabaseTemplateSpec {
     /// another instance have every commit. Only unacknowledged writes are lost. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replace_lost_instances: Option<bool>,
+    /// Lets logical replication slots with the option `failover` follow the primary. Needs PostgreSQL 17 and
+    /// `workloadRevision` 8. A change restarts the instances. Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slot_failover: Option<bool>,
     /// The Prometheus exporter in each instance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postgres_exporter: Option<PostgresExporter>,

@@ -204,6 +204,11 @@ impl MultiShardSpec {
         pool.type_ == PoolType::ReadOnly && self.pods.has(Feature::Readers)
     }
 
+    /// True if logical replication slots can follow the primary.
+    pub fn has_slot_failover(&self) -> bool {
+        self.voting_pools().any(|pool| pool.slot_failover)
+    }
+
     /// The pools whose instances vote.
     pub fn voting_pools(&self) -> impl Iterator<Item = &ShardPool> {
         self.pools.iter().filter(|pool| !self.has_readers_in(pool))
@@ -305,6 +310,9 @@ pub struct ShardPool {
     /// Prefers this pool for the primary, unless `primaryPreference` names others.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub primary_preferred: bool,
+    /// Keeps copies of the logical replication slots with the option `failover`. Set it in all pools that vote, or in none.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub slot_failover: bool,
     /// Number of instances.
     #[schemars(range(min = 0, max = 100))]
     pub replicas: i32,
@@ -478,10 +486,14 @@ pub struct MultiShardStatus {
     /// The sizes that data volumes have reached by `growUpTo`, by the name of their pool. New volumes get them too.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub grown_volumes: BTreeMap<String, Quantity>,
-    /// The logical replication slots of the primary, at most 100. They are lost when another instance becomes the primary.
+    /// The logical replication slots of the primary, at most 100. A new primary has only the `followingSlots`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100))]
     pub logical_slots: Vec<String>,
+    /// The logical slots of which each instance that can become the primary has a copy. See `slotFailover`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100))]
+    pub following_slots: Vec<String>,
 }
 
 /// A pool of instances.

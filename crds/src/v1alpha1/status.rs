@@ -204,10 +204,14 @@ pub struct DatabaseStatus {
     /// Progress of `importFrom`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub import: Option<ImportStatus>,
-    /// The logical replication slots of its primaries, at most 100. They are lost when another instance becomes the primary.
+    /// The logical replication slots of its primaries, at most 100. A new primary has only the `followingSlots`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100))]
     pub logical_slots: Vec<String>,
+    /// The logical slots of which each instance that can become the primary has a copy. See `slotFailover`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100))]
+    pub following_slots: Vec<String>,
 }
 
 /// Backups, as far as they were observed.

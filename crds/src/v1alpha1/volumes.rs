@@ -40,7 +40,7 @@ pub struct VolumeUse {
     pub size_bytes: i64,
     /// The part that is used.
     pub used_percent: i64,
-    /// What keeps WAL in a twentieth of the volume or more: `the archive`, or `slot NAME`.
+    /// The holder of WAL that fills a twentieth of the volume or more: `the archive`, or `slot NAME`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub held_by: Option<String>,
 }

@@ -34,7 +34,7 @@ begin
         where relnamespace = place and relkind in ('r', 'S')
           and pg_catalog.regexp_replace(relname, '_oid_seq$', '') = any (:names)
       union all select tableoid, oid, proacl from pg_catalog.pg_proc
-        where pronamespace = place and proname ~ '^(guard_rows|guard_definitions|is_later|pg_last_wal_\w+_lsn)$'
+        where pronamespace = place and proname ~ '^(guard_rows|guard_definitions|is_later|pg_reload_conf|pg_last_wal_\w+_lsn)$'
       union all select tableoid, oid, null from pg_catalog.pg_operator where oprnamespace = place
         and oprcode = pg_catalog.to_regproc('multigres.is_later')
       union all select tableoid, oid, null from pg_catalog.pg_event_trigger

@@ -59,6 +59,7 @@ pub fn protection(shard: &MultiShardSpec) -> String {
     let statements = [settings_of_superuser(&shard.parameters), isolation(), rights(shard, None)]
         .into_iter()
         .chain(of_poolers)
+        .chain(shard.has_slot_failover().then(|| block(include_str!("slots.sql"))))
         .chain(guard(shard));
     statements.collect::<Vec<_>>().join(";\n")
 }

@@ -179,7 +179,7 @@ impl<'a> Pooler<'a> {
             container = pooler_role::in_pgctld(container, CONFIGURATION_PATH);
         }
         let container = if self.shard.pods.has(Feature::EntryScript) {
-            entry::start(container, self.shard)
+            entry::start(container, self.shard, self.pool)
         } else {
             wrapped::start(container, self.shard, self.pool)
         };

@@ -59,25 +59,23 @@ pub fn is_dropped(shard: &MultiShard, cx: &Context) -> bool {
 }
 
 impl Inspected {
+    /// The last answer of a pod.
+    pub fn answer(&self, pod: &Pod) -> Option<&Inspection> {
+        self.results.answers.get(&pod.name).filter(|_| self.uids.get(&pod.name) == Some(&pod.uid))
+    }
+
     /// The digest of the configuration that a pod was last seen with.
     pub fn configuration(&self, pod: &Pod) -> Option<&String> {
-        self.results
-            .answers
-            .get(&pod.name)
-            .filter(|_| self.uids.get(&pod.name) == Some(&pod.uid))?
-            .configuration
-            .as_ref()
+        self.answer(pod)?.configuration.as_ref()
     }
 }
 
-/// What the last inspection has found.
+/// The findings of the last inspection.
 pub struct Findings {
     pub troubles: Vec<Trouble>,
     /// The condition about `ALTER SYSTEM`.
     pub overridden: Option<ConditionState>,
     pub reload: reload::Progress,
-    /// The logical slots of the primary, if they are known.
-    pub slots: Option<Vec<String>>,
     /// True if the next inspection should follow soon.
     pub is_hurried: bool,
 }
@@ -107,12 +105,10 @@ pub fn follow(shard: &MultiShard, cx: &Context, state: &ShardState, may_grow: bo
         }
     });
     let faults = answers.iter().filter_map(|(pod, answer)| fault(pod, answer));
-    let primary = state.roles.primary.as_ref().and_then(|pod| answers.get(pod)).filter(|it| it.is_primary);
     Findings {
         troubles: lost.into_iter().chain(faults).chain(reload.refusal.clone()).collect(),
         overridden: overridden(shard, &answers),
         reload,
-        slots: primary.map(|answer| answer.logical_slots.clone()),
         is_hurried,
     }
 }

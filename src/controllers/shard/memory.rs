@@ -54,6 +54,8 @@ pub(super) struct Remembered {
     pub readings: Readings,
     pub inspected: Inspected,
     pub failed_reload: Option<reload::Failure>,
+    /// Moment since which a handover has waited for copies of slots.
+    pub awaits_slots: Option<Moment>,
     pub space: space::Readings,
     pub primary: Primary,
     pub joined: Joined,

@@ -15,7 +15,7 @@ use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
 use super::observe::Seen;
 use super::upkeep::Done;
-use super::{Context, administration, backups, import, notices, space, work};
+use super::{Context, administration, backups, import, notices, slots, space, work};
 use crate::controllers::child::{Report, StatusParts, startup_secrets};
 use crate::controllers::runtime::intervals::{POLL_INTERVAL, fast_poll};
 use crate::status::space::filling;
@@ -111,6 +111,8 @@ pub async fn report(
         SwitchoverStatus { at: request.at.clone(), ended: answer.has_ended, message: answer.message }
     });
     let version = cx.memory.with(shard, |known| known.password.version.clone());
+    let (logical_slots, following_slots) =
+        slots::of(shard, cx, &state).map(|slots| (slots.logical, slots.following)).unzip();
     let found = MultiShardStatus {
         serving_writes: shown.serving_writes,
         initialized,
@@ -127,7 +129,8 @@ pub async fn report(
         configuration: inspected.reload.confirmed,
         volumes,
         grown_volumes: growth.reached,
-        logical_slots: inspected.slots.unwrap_or(before.logical_slots),
+        logical_slots: logical_slots.unwrap_or(before.logical_slots),
+        following_slots: following_slots.unwrap_or(before.following_slots),
         ..before
     };
     (Some(found), report)

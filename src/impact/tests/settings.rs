@@ -33,3 +33,20 @@ fn each_change_reloads_or_restarts_and_names_the_slots_that_it_loses() {
         assert_eq!(between(old.clone(), new), expected, "{change}");
     }
 }
+
+#[test]
+fn slots_with_copies_are_lost_only_if_the_failover_of_slots_ends() {
+    let mut old: Value = serde_saphyr::from_str(SAMPLE).unwrap();
+    old["spec"]["workloadRevision"] = json!(8);
+    old["spec"]["databases"]["templates"][0]["spec"]["slotFailover"] = json!(true);
+    old["status"] =
+        json!({"databases": {"users_db": {"logicalSlots": ["cdc", "other"], "followingSlots": ["cdc"]}}});
+    for (change, expected) in [
+        (json!({"primaryPreference": {"cells": ["us-west-2"]}}), vec![LOSS.replace("cdc, ", "")]),
+        (json!({"slotFailover": false}), vec![format!("{RESTARTS} (slotFailover)"), LOSS.to_owned()]),
+    ] {
+        let mut new = old.clone();
+        json_patch::merge(&mut new["spec"]["databases"]["templates"][0]["spec"], &change);
+        assert_eq!(between(old.clone(), new), expected, "{change}");
+    }
+}

@@ -103,4 +103,5 @@ PATH=$SCRIPTS:$PATH "$@" &
 pgctld=$!
 trap 'stop; exit $?' TERM INT
 watch &
+[ -z "${SLOTS_DATABASE:-}" ] || sh "$SCRIPTS/slots.sh" watch &
 wait "$pgctld"

@@ -65,7 +65,11 @@ write_main_settings() {
     [ -n "${OWN_SETTINGS:-}" ] || return 0
     sed -e "/^include_if_exists = '.*\/postgresql.conf'$/s|'.*'|'$OWN_SETTINGS/postgresql.conf'|" \
         -e "s|^\(include[^']*'\)\([^/]\)|\1$PGDATA/\2|" "$PGDATA/postgresql.conf" \
-        >"$OWN_SETTINGS/main.new" && mv "$OWN_SETTINGS/main.new" "$OWN_SETTINGS/main.conf"
+        >"$OWN_SETTINGS/main.new" || return
+    # See `slots.sh`.
+    [ -z "${SLOTS_DATABASE:-}" ] ||
+        printf "\ninclude_if_exists = '$OWN_SETTINGS/%s.conf'\n" consumers follower >>"$OWN_SETTINGS/main.new" || return
+    mv "$OWN_SETTINGS/main.new" "$OWN_SETTINGS/main.conf"
 }
 
 # Keeps `reload.sh` and a start apart, until `flock -u 8`.

@@ -136,6 +136,7 @@ if [ "$1" = start ]; then
     if [ -n "${OWN_SETTINGS:-}" ]; then
         lock_settings
         copy_settings
+        [ ! -e "$directory/slots.sh" ] || sh "$directory/slots.sh" prepare
         write_main_settings
         own_rules=$OWN_SETTINGS/pg_hba_own.conf parameters=$OWN_SETTINGS/postgresql.conf main=$OWN_SETTINGS/main.conf
         set -- "$@" -o "-c config_file=$main"

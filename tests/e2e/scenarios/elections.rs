@@ -13,7 +13,7 @@ use kube::ResourceExt;
 use serde_json::json;
 use tokio::time::sleep;
 
-pub use combined::combined_faults_lose_no_write;
+pub use combined::{combined_faults_lose_no_write, random_faults};
 pub use copies::{a_new_copy_hides_no_write, the_last_volume_wins};
 pub use deposed::{
     a_deadlocked_primary_is_replaced, a_deposed_primary_holds_up_no_statement,

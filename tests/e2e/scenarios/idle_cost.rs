@@ -1,4 +1,4 @@
-//! A benchmark of the CPU time of idle clusters: revision 6 in turns with the newest.
+//! A benchmark of the CPU time of idle clusters: revision 7 in turns with the newest.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::ListParams;
-use multigres_crds::revision::{NEWEST, REVISION_6};
+use multigres_crds::revision::{NEWEST, REVISION_7};
 use tokio::time::sleep;
 
 use super::handover::NAMESPACE;
@@ -26,7 +26,7 @@ pub async fn idle_clusters_are_compared(bench: &mut Bench) -> anyhow::Result<()>
     bench.discard_cluster().await?;
     let mut figures = BTreeMap::<String, [Vec<f64>; 2]>::new();
     for _ in 0..soak::rounds(1) {
-        for (turn, revision) in [REVISION_6, NEWEST].into_iter().enumerate() {
+        for (turn, revision) in [REVISION_7, NEWEST].into_iter().enumerate() {
             for (name, millicores) in measure(bench, revision).await? {
                 figures.entry(name).or_default()[turn].push(millicores);
             }
@@ -36,7 +36,7 @@ pub async fn idle_clusters_are_compared(bench: &mut Bench) -> anyhow::Result<()>
     for (name, runs) in figures {
         let [old, new] = runs.map(median);
         bench.report.note(&format!(
-            "{name}: {old:.1} millicores with revision 6, {new:.1} with {NEWEST}: {:.2}",
+            "{name}: {old:.1} millicores with revision 7, {new:.1} with {NEWEST}: {:.2}",
             new / old
         ));
     }

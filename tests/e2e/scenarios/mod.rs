@@ -50,6 +50,7 @@ mod shards;
 mod single;
 mod sizes;
 mod sizing;
+mod slots;
 mod speed;
 mod stranded;
 pub mod upgrade;
@@ -345,9 +346,11 @@ pub const SCENARIOS: &[Scenario] = &[
         "Volumes grow by themselves, and fill up at their limit"
     ),
     scenario!(single::one_instance_restarts_and_becomes_three, "A database has one instance"),
+    soak!(slots::a_consumer_follows_the_primary, "A logical slot follows the primary"),
     soak!(handover::two_voters_are_rolled_out, "A shard has two voters"),
     soak!(readers::a_reader_follows_each_primary, "A shard with a reader fails over"),
     soak!(speed::revisions_are_compared, "The speed of two revisions"),
+    soak!(parameters::reloads_and_rollouts_are_compared, "The time until a value is in effect"),
     soak!(idle_cost::idle_clusters_are_compared, "The CPU time of idle clusters"),
     scenario!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
     scenario!(internal_tls::a_cluster_works_with_internal_tls, "TLS between the components"),

@@ -6,13 +6,17 @@ use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use kube::ResourceExt;
+use multigres_crds::revision::{NEWEST, REVISION_7};
 
 use super::direct::{login, owner};
 use super::failover::{another_primary, primary};
-use super::rollout::{rolled_out, untouched};
+use super::handover;
+use super::rollout::{self, rolled_out, untouched};
+use super::sizing::median;
 use crate::bench::{Bench, delete_namespace, two_cells};
 use crate::cluster::{Cluster, Manifest, Seen};
 use crate::episode::Episode;
+use crate::soak;
 
 /// Parameters of the spec, and some from the automatic sizing.
 const EXPECTED: [(&str, &str); 6] = [
@@ -120,6 +124,30 @@ pub async fn a_session_survives_ten_reloads(bench: &mut Bench) -> anyhow::Result
     episode.end(cluster).await?;
     ensure!(untouched(&before, &cluster.see().await?, false).is_empty(), "pods were replaced");
     Ok(())
+}
+
+/// A benchmark: the same change with the newest revision, in turns with the rollout of revision 7.
+pub async fn reloads_and_rollouts_are_compared(bench: &mut Bench) -> anyhow::Result<()> {
+    bench.discard_cluster().await?;
+    let mut clusters = Vec::new();
+    for (namespace, revision) in [(handover::NAMESPACE, REVISION_7), (rollout::NAMESPACE, NEWEST)] {
+        let mut manifest = two_cells().within(namespace);
+        let settings = format!("  workloadRevision: {revision}\n  databases:\n    postgresql: {{parameters: {{work_mem: 10MB}}}}\n");
+        manifest.text = manifest.text.replacen("  databases:\n", &settings, 1);
+        clusters.push((Cluster::online(&bench.node, &bench.report, manifest).await?, Vec::new()));
+    }
+    for size in (10..).take(soak::rounds(2)) {
+        for (cluster, seconds) in &mut clusters {
+            let began = Instant::now();
+            cluster.change(&[(&format!("work_mem: {size}MB"), &format!("work_mem: {}MB", size + 1))]).await?;
+            cluster.ready().await?;
+            seconds.push(began.elapsed().as_secs_f64());
+        }
+    }
+    let medians: Vec<f64> = clusters.into_iter().map(|(_, seconds)| median(seconds)).collect();
+    let (rolled, reloaded) = (medians[0], medians[1]);
+    bench.report.note(&format!("rollout {rolled:.1} s, reload {reloaded:.1} s: {:.2}", reloaded / rolled));
+    bench.discard_cluster().await
 }
 
 async fn every_instance_has_them(cluster: &Cluster) -> anyhow::Result<()> {

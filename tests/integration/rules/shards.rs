@@ -188,6 +188,15 @@ pub const CASES: &[Case] = &[
             "AT_LEAST_1 is for one instance, but a shard has 3",
         )],
     ),
+    ("P09", |c| database(c, 1)["spec"]["slotFailover"] = json!(true), &[]),
+    (
+        "P09",
+        |c| {
+            database(c, 1)["spec"]["slotFailover"] = json!(true);
+            database(c, 1)["spec"]["postgresql"] = json!({"parameters": {"max_replication_slots": "2"}});
+        },
+        &[("Invalid", "spec.databases.templates[1].spec.slotFailover", "raise max_replication_slots")],
+    ),
     ("C17", |c| c["spec"]["cells"] = json!({"managed": false}), &[]),
     (
         "C17",

@@ -218,7 +218,7 @@ fn check_effect(path: &Path<'_>, written: &Written<'_>, report: &mut Reporter<'_
     if name == "sync_replication_slots" && value::boolean(value) == Some(true) {
         report.warn_of(
             &path.into(),
-            format!("{name} has no effect: slots do not follow the primary; remove it"),
+            format!("{name} has no effect; for slots that follow the primary, set slotFailover instead"),
         );
     }
     let digits = value.split(|c: char| !c.is_ascii_digit()).next().unwrap_or_default();

@@ -16,7 +16,7 @@ use crate::soak;
 pub async fn combined_faults_lose_no_write(bench: &mut Bench) -> anyhow::Result<()> {
     let clients = Trial::begin(bench, "clients start").await?.clients().await?;
     for seed in (soak::first_seed()..).take(soak::rounds(3)) {
-        let steps = draw(&mut StdRng::seed_from_u64(seed.try_into()?), seed % 2 == 1);
+        let steps = random_faults(seed, seed % 2 == 1)?;
         let round = format!("SEED={seed}: {steps:?}");
         bench.report.note(&round);
         let trial = Trial::begin(bench, &format!("combined faults, SEED={seed}")).await?;
@@ -29,6 +29,10 @@ pub async fn combined_faults_lose_no_write(bench: &mut Bench) -> anyhow::Result<
         steady.context(round)?;
     }
     Ok(())
+}
+
+pub fn random_faults(seed: usize, is_loaded: bool) -> anyhow::Result<Vec<Step>> {
+    Ok(draw(&mut StdRng::seed_from_u64(seed.try_into()?), is_loaded))
 }
 
 fn draw(random: &mut StdRng, is_loaded: bool) -> Vec<Step> {
