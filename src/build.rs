@@ -12,6 +12,7 @@ pub mod ranges;
 pub mod routes;
 pub mod secrets;
 
+mod backup_server;
 mod container;
 mod digest;
 pub mod import;

@@ -63,3 +63,11 @@ pub const GATEWAY_SERVICE_PORT: i32 = 5432;
 pub const GATEWAY_READS_PORT: i32 = 5433;
 /// Port of PostgreSQL, and of the Services that lead to it without a gateway.
 pub const POSTGRES_PORT: i32 = 5432;
+/// Root of the topology in a managed etcd.
+pub const ROOT_PATH: &str = "/multigres/global";
+/// Name of the cell of a cluster that names none.
+pub const CELL: &str = "main";
+/// Instances of a database that has only `storage`.
+pub const INSTANCES: i32 = 3;
+/// Size of the volume of an etcd member in a cluster that names no cell.
+pub const SMALL_ETCD_STORAGE: &str = "1Gi";

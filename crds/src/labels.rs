@@ -32,6 +32,10 @@ pub const UNIT: &str = "multigres.com/unit";
 pub const AWAITS_HANDOVER: &str = "multigres.com/awaits-handover";
 /// Label of pods and their workloads: `"true"` if their poolers have a role of their own, and need no password to log in.
 pub const POOLER_ROLE: &str = "multigres.com/pooler-role";
+/// Name of the server of a shard's backups, on its pod and on the instances that use it.
+pub const REPOSITORY: &str = "multigres.com/repository";
+/// The value of [`COMPONENT`] for that server.
+pub const REPOSITORY_COMPONENT: &str = "repository";
 /// Label of the Service of a primary: the pod to which it leads, or `none`.
 pub const PRIMARY: &str = "multigres.com/primary";
 /// Label of pods: `"true"` while the Service of the standbys leads to the pod.
@@ -114,7 +118,7 @@ impl Component {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Labels {
     cluster: String,
-    component: Component,
+    component: &'static str,
     identity: StringMap,
 }
 
@@ -124,7 +128,7 @@ impl Labels {
         let identity = [(CLUSTER, cluster), (COMPONENT, component.as_str())];
         Self {
             cluster: cluster.to_owned(),
-            component,
+            component: component.as_str(),
             identity: identity.map(|(key, value)| (key.to_owned(), value.to_owned())).into(),
         }
     }
@@ -152,6 +156,12 @@ impl Labels {
             .with(SHARD, shard.shard)
     }
 
+    /// Labels of the pod with this name, which serves the backups of a shard.
+    pub fn of_repository(shard: &names::Shard<'_>, server: &str) -> Self {
+        let labels = Self::of_shard(shard).with(COMPONENT, REPOSITORY_COMPONENT).with(REPOSITORY, server);
+        Self { component: REPOSITORY_COMPONENT, ..labels }
+    }
+
     /// Labels of the gateways or orchestrators of a unit.
     pub fn of_unit(shard: &names::Shard<'_>, component: Component) -> Self {
         Self::of_shard(shard).of(component).with(UNIT, "true")
@@ -160,7 +170,7 @@ impl Labels {
     /// Changes the component.
     #[must_use]
     pub fn of(self, component: Component) -> Self {
-        Self { component, ..self.with(COMPONENT, component.as_str()) }
+        Self { component: component.as_str(), ..self.with(COMPONENT, component.as_str()) }
     }
 
     /// Labels that select the pods of a workload.
@@ -173,7 +183,7 @@ impl Labels {
         let mut labels = self.identity.clone();
         for (key, value) in [
             (APP_NAME, "multigres"),
-            (APP_COMPONENT, self.component.as_str()),
+            (APP_COMPONENT, self.component),
             (MANAGED_BY, OPERATOR),
             (PART_OF, &self.cluster),
         ] {

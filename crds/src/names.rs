@@ -250,6 +250,11 @@ impl Shard<'_> {
         self.base().backup().to_owned()
     }
 
+    /// The names of a backup volume that has a `name`, and of the pod that serves it.
+    pub fn volume_base(&self, name: &str) -> ShardBase {
+        ShardBase(CommonPrefix::new(base(&[self.cluster, self.database, self.table_group, self.shard, name])))
+    }
+
     /// Name of the Secret with the certificates of the instances' pgBackRest.
     pub fn pgbackrest(&self) -> String {
         self.base().pgbackrest().to_owned()
@@ -324,6 +329,10 @@ impl ShardBase {
 
     pub fn backup(&mut self) -> &str {
         self.0.with("-backup")
+    }
+
+    pub fn repository(&mut self) -> &str {
+        self.0.with("-repository")
     }
 
     pub fn pgbackrest(&mut self) -> &str {

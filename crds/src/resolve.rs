@@ -22,7 +22,7 @@ mod units;
 pub use crate::deprecated::resolve::*;
 pub use backups::{
     backup, backup_location, backup_setting, configured_backup_location, default_backup,
-    default_backup_volume, is_single, unshared_backup_volume,
+    default_backup_volume, has_backup_server, is_single, unshared_backup_volume,
 };
 pub use children::{
     children, children_without_shards, is_managed, orchestrators_per_cell, retention, section_is_managed,

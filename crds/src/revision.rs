@@ -122,6 +122,10 @@ pub enum Feature {
     Reload,
     /// Logical slots can follow the primary.
     SlotFailover,
+    /// A pod can serve the backup volume, and a new cluster gets `backupServer`.
+    BackupServer,
+    /// A new cluster copies pgctld into each image that is not named after it.
+    CopiedPgctld,
 }
 
 impl Feature {
@@ -170,7 +174,9 @@ impl Feature {
             | Self::RequestedHugePages
             | Self::OwnOwners
             | Self::Reload
-            | Self::SlotFailover => REVISION_8,
+            | Self::SlotFailover
+            | Self::BackupServer
+            | Self::CopiedPgctld => REVISION_8,
         }
     }
 

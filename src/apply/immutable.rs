@@ -56,6 +56,19 @@ fn pin_size(desired: &mut Value, live: &Value) {
     }
 }
 
+/// A volume that several nodes can mount also does for one.
+fn pin_modes(desired: &mut Value, live: &Value) {
+    const MODES: &str = "accessModes";
+    let is_shared =
+        live["spec"][MODES].as_array().is_some_and(|modes| modes.contains(&json!("ReadWriteMany")));
+    if is_shared
+        && live["spec"]["volumeName"].is_string()
+        && desired["spec"][MODES] == json!(["ReadWriteOnce"])
+    {
+        desired["spec"][MODES] = live["spec"][MODES].clone();
+    }
+}
+
 /// Returns the desired object with the existing values of immutable fields, and the fields in which these differ.
 pub fn pin(kind: &str, mut desired: Value, live: &Value) -> (Value, Vec<String>) {
     let mut different = Vec::new();
@@ -65,6 +78,7 @@ pub fn pin(kind: &str, mut desired: Value, live: &Value) -> (Value, Vec<String>)
     if kind == "PersistentVolumeClaim" {
         pin_class(&mut desired, live);
         pin_size(&mut desired, live);
+        pin_modes(&mut desired, live);
     }
     for pointer in fields(kind) {
         let (Some(wanted), Some(is)) = (desired.pointer(pointer), live.pointer(pointer)) else { continue };

@@ -7,7 +7,7 @@ use k8s_openapi::api::batch::v1::{
 use k8s_openapi::api::core::v1::{Container, PodAffinity, Volume, VolumeMount, WeightedPodAffinityTerm};
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
-use multigres_crds::labels::{Component, Labels};
+use multigres_crds::labels::{self, Component, Labels};
 use multigres_crds::v1alpha1::{MultiShard, ShardPool, StringMap};
 
 use super::container::container;
@@ -89,8 +89,7 @@ impl<'a> Work<'a> {
         near: Option<&StringMap>,
     ) -> Manifest {
         volumes.extend(own_image::volume(self.pool));
-        let mut annotations = self.pool.pod_annotations.clone();
-        annotations.retain(|key, _| !key.starts_with(APP_ARMOR));
+        let annotations = annotations_of_others(self.pool);
         let pod = Pod {
             settings: &self.shard.spec.pods,
             placement: self.pool.placement.as_deref(),
@@ -124,8 +123,19 @@ impl<'a> Work<'a> {
     }
 }
 
-/// Adds a preference for the node of the pods with these labels.
+/// The annotations of a pool for a pod with other containers.
+pub(super) fn annotations_of_others(pool: &ShardPool) -> StringMap {
+    let mut annotations = pool.pod_annotations.clone();
+    annotations.retain(|key, _| !key.starts_with(APP_ARMOR));
+    annotations
+}
+
+/// Adds a preference for the node of the pods with these labels. The server of a volume always has it, so no other will do.
 fn prefer(affinity: &mut PodAffinity, labels: &StringMap) {
+    if labels.contains_key(labels::REPOSITORY) {
+        let required = affinity.required_during_scheduling_ignored_during_execution.get_or_insert_default();
+        return required.push(beside(labels.clone()));
+    }
     affinity
         .preferred_during_scheduling_ignored_during_execution
         .get_or_insert_default()

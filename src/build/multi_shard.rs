@@ -21,7 +21,8 @@ use super::object::{
 use super::pod::{annotate, keep_together, renewed};
 use super::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
 use super::{
-    Build, Environment, Manifest, Ownership, internal_tls, network_policy, routes, shard_map, volume,
+    Build, Environment, Manifest, Ownership, backup_server, internal_tls, network_policy, routes, shard_map,
+    volume,
 };
 
 impl Build for MultiShard {
@@ -39,6 +40,7 @@ impl Build for MultiShard {
         manifests.push(Manifest::new(&shard.configuration()));
         manifests.extend(shard_map::config_map(self));
         manifests.extend(shard.backup_volume());
+        manifests.extend(backup_server::manifests(&self.spec, &shard.namespace, env));
         manifests.push(disruption_budget(self, instances));
         if self.spec.is_direct() {
             manifests.extend([routes::primary(self, None), routes::standbys(self)]);
@@ -59,7 +61,8 @@ impl Build for MultiShard {
             .pools
             .iter()
             .map(|pool| Manifest::new(&PoolBuilder::of(&shard, pool).stateful_set(env)));
-        sets.chain(shard.backup_volume()).collect()
+        let server = backup_server::manifests(&self.spec, &shard.namespace, env).pop();
+        sets.chain(shard.backup_volume()).chain(server).collect()
     }
 }
 
@@ -90,6 +93,7 @@ fn shares_a_node(shard: &MultiShardSpec) -> bool {
             && own.affinity.is_none_or(|affinity| affinity.pod_anti_affinity.is_none())
     };
     shard.pods.has(Feature::SharedNode)
+        && !shard.backup.is_served()
         && !filesystem.volume_claim_template.access_modes.contains(&AccessMode::ReadWriteMany)
         && shard.pools.iter().all(may_share)
 }
@@ -138,7 +142,7 @@ impl<'a> ShardBuilder<'a> {
     /// The backup volume, if backups are stored on one. It is kept as long as the data of the shard.
     fn backup_volume(&self) -> Option<Manifest> {
         let template = &self.spec.backup.filesystem.as_ref()?.volume_claim_template;
-        let claim: PersistentVolumeClaim = volume::claim(self.metadata(self.names().backup()), template);
+        let claim: PersistentVolumeClaim = volume::claim(self.metadata(self.spec.backup_claim()), template);
         let ownership = Ownership::of_data(self.spec.persistent_volume_claim_retention_policy);
         Some(Manifest::new(&claim).owned(ownership))
     }
@@ -208,6 +212,10 @@ impl<'a> PoolBuilder<'a> {
             env,
         };
         let mut template = pooler.template();
+        if let Some(server) = shard.backup_server() {
+            let labels = template.metadata.get_or_insert_default().labels.get_or_insert_default();
+            labels.insert(labels::REPOSITORY.to_owned(), server);
+        }
         if shares_a_node(shard) {
             keep_together(template.spec.get_or_insert_default(), self.shard.labels.selector());
         }

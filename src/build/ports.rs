@@ -26,6 +26,8 @@ pub const PGCTLD_HTTP: i32 = 15400;
 pub const PGCTLD_GRPC: i32 = 17000;
 /// TLS server of pgBackRest.
 pub const PGBACKREST: i32 = 8432;
+/// The one for poolers, in the pod that serves a repository.
+pub const PGBACKREST_OF_POOLERS: i32 = 8433;
 /// PostgreSQL itself.
 pub const POSTGRES: i32 = multigres_crds::defaults::POSTGRES_PORT;
 /// Metrics of a gateway, an orchestrator, a pooler or the admin server.

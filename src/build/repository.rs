@@ -8,8 +8,10 @@ use multigres_crds::v1alpha1::{
 };
 
 use super::container::{env, literal, secret_env};
-use super::volume;
+use super::instance::pgbackrest;
+use super::ports::PGBACKREST;
 use super::volume::BACKUP_PATH;
+use super::{Environment, volume};
 
 /// Name of the volume with the repository from which a backup is restored. It is mounted read-only.
 pub(super) const SOURCE: &str = "source";
@@ -30,6 +32,13 @@ pub enum Repository {
         /// Labels of the pods that use the volume, if only one node can mount it.
         beside: Option<StringMap>,
     },
+    /// A volume that another pod serves.
+    Server {
+        /// DNS name of that pod's Service.
+        host: String,
+        /// The certificate that it accepts.
+        certificate: Box<Volume>,
+    },
     /// A prefix in a bucket.
     Bucket {
         /// The bucket.
@@ -40,7 +49,19 @@ pub enum Repository {
 }
 
 impl Repository {
-    /// The location of this shard's backups.
+    /// The way to this shard's backups for the pods that write them.
+    pub fn for_writers(shard: &MultiShardSpec, namespace: &str, env: &Environment) -> Self {
+        shard.backup_server().map_or_else(
+            || Self::of(shard),
+            |server| Self::Server {
+                host: format!("{server}.{namespace}.svc.{}", env.cluster_domain),
+                certificate: Box::new(pgbackrest::certificate_volume(shard, namespace, env)),
+            },
+        )
+    }
+
+    /// The location of this shard's backups. Readers mount a volume themselves, also beside its server. So they need neither
+    /// its certificate nor its version of pgBackRest.
     pub fn of(shard: &MultiShardSpec) -> Self {
         if let Some(s3) = &shard.backup.s3 {
             return Self::Bucket { s3: s3.clone(), prefix: shard.backup_prefix(s3) };
@@ -49,8 +70,14 @@ impl Repository {
         let template = shard.backup.filesystem.as_ref().map(|volume| &volume.volume_claim_template);
         let is_shared =
             template.is_none_or(|volume| volume.access_modes.contains(&AccessMode::ReadWriteMany));
-        let beside = (!is_shared).then(|| Labels::of_shard(&names).selector());
-        Self::Volume { claim: names.backup(), path: None, beside }
+        let users = shard
+            .backup_server()
+            .map_or_else(|| Labels::of_shard(&names), |it| Labels::of_repository(&names, &it));
+        Self::Volume {
+            claim: shard.backup_claim(),
+            path: None,
+            beside: (!is_shared).then(|| users.selector()),
+        }
     }
 
     /// The location that has this shard's backups now: the former one while they move.
@@ -76,6 +103,10 @@ impl Repository {
                 let path = path.as_deref().unwrap_or_default().trim_matches('/');
                 return vec![option("PATH", format!("{BACKUP_PATH}/{path}").trim_end_matches('/'))];
             }
+            Self::Server { host, .. } => {
+                return [vec![option("PATH", BACKUP_PATH)], pgbackrest::client_settings(host, PGBACKREST)]
+                    .concat();
+            }
             Self::Bucket { s3, prefix } => (s3, prefix),
         };
         let mut settings = vec![
@@ -95,12 +126,32 @@ impl Repository {
         settings
     }
 
+    /// The variables of a container that also reads the file of its pooler, which knows only volumes and buckets. A server
+    /// has a `port` for each image, because both sides need the same version of pgBackRest.
+    pub(super) fn overrides(&self, shard: &MultiShardSpec, port: i32) -> Vec<EnvVar> {
+        let name = shard.backup.volume_name().map(|name| env("BACKUP_VOLUME", &literal(name)));
+        let settings = match self {
+            Self::Volume { .. } => Vec::new(),
+            Self::Server { host, .. } => pgbackrest::client_settings(host, port),
+            Self::Bucket { s3, .. } => [s3_credentials(s3), verification(s3, shard)].concat(),
+        };
+        settings.into_iter().chain(name).collect()
+    }
+
+    /// The claim that the instances mount, if there is one.
+    pub(super) fn claim(&self) -> Option<&String> {
+        if let Self::Volume { claim, .. } = self { Some(claim) } else { None }
+    }
+
     /// The volume with the backups and its mount, if a container needs one.
     pub(super) fn volume(&self, name: &str) -> Option<(Volume, VolumeMount)> {
         match self {
             Self::Volume { claim, .. } => {
                 let mount = if name == SOURCE { volume::mount_read_only } else { volume::mount };
                 Some((volume::claimed(name, claim.clone()), mount(name, BACKUP_PATH)))
+            }
+            Self::Server { certificate, .. } => {
+                Some(((**certificate).clone(), pgbackrest::certificate_mount()))
             }
             Self::Bucket { s3, .. } => {
                 Some((volume::secret(name, ca_secret(s3)?), volume::mount_read_only(name, CA_PATH)))
@@ -115,9 +166,9 @@ pub(super) fn endpoint(s3: &S3Backup) -> String {
 }
 
 /// Settings that override the file of a pooler, which accepts any certificate from an endpoint.
-pub(super) fn verification(shard: &MultiShardSpec) -> Vec<EnvVar> {
-    let applies = |s3: &&S3Backup| s3.endpoint.is_some() && shard.pods.has(Feature::VerifiedBuckets);
-    shard.backup.s3.iter().filter(applies).flat_map(|s3| tls_settings(s3, shard)).collect()
+fn verification(s3: &S3Backup, shard: &MultiShardSpec) -> Vec<EnvVar> {
+    let applies = s3.endpoint.is_some() && shard.pods.has(Feature::VerifiedBuckets);
+    if applies { tls_settings(s3, shard) } else { Vec::new() }
 }
 
 /// The volume with the authority of the bucket and its mount, if the instances of a shard need one.
@@ -147,7 +198,7 @@ fn option(name: &str, value: &str) -> EnvVar {
 }
 
 /// The credentials of a bucket, if they come from a Secret.
-pub fn s3_credentials(s3: &S3Backup) -> Vec<EnvVar> {
+fn s3_credentials(s3: &S3Backup) -> Vec<EnvVar> {
     let Some(secret) = &s3.credentials_secret_ref else { return Vec::new() };
     let keys = CredentialsKeys::DEFAULTS.into_iter().zip(s3.key_names()).zip([None, None, Some(true)]);
     keys.map(|((name, key), optional)| secret_env(name, &secret.name, key, optional)).collect()

@@ -20,7 +20,7 @@ use super::instance::{pgbackrest, pooler_role, recovery};
 use super::job::{REQUEST, RETRIES, Work};
 use super::repository::{Repository, SOURCE};
 use super::volume::{CONFIGURATION, DATA, PASSWORD_FILE};
-use super::{Manifest, volume};
+use super::{Environment, Manifest, volume};
 
 /// The script with all parts of a restore and of a drill.
 const SCRIPT: &str = concat!(
@@ -43,13 +43,18 @@ pub fn request(from: &RestoreFrom) -> String {
 }
 
 /// The objects that restore a shard from the backups of a source. Empty if the shard has no pool.
-pub fn restore(shard: &MultiShard, from: &RestoreFrom, source: &Repository) -> Vec<Manifest> {
+pub fn restore(
+    shard: &MultiShard,
+    from: &RestoreFrom,
+    source: &Repository,
+    environment: &Environment,
+) -> Vec<Manifest> {
     let Some(mut work) = Work::of(shard, shard.spec.names().restore(), RETRIES) else {
         return Vec::new();
     };
     work.labels = work.labels.with(REQUEST, &request(from));
     let spec = &shard.spec;
-    let own = Repository::of(spec);
+    let own = Repository::for_writers(spec, &shard.namespace().unwrap_or_default(), environment);
     // Without the shard's parameters, because a Job cannot be changed. The operator adds them later.
     let mut settings = vec![settings_of_superuser(&StringMap::new())];
     settings.extend(pooler_role::statements(spec));

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use anyhow::{Context, bail};
 use multigres_crds::kind::Kind;
 use multigres_crds::{GROUP, with_child_type};
+use multigres_webhooks::document::schema::Schema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -55,10 +56,15 @@ pub fn run(args: &Args) -> Exit {
                 );
             }
             // Apply the same defaults as at the creation of the object.
-            let object = match kind {
+            let mut object = match kind {
                 Kind::Cluster => validate::defaulted(&document.object, None),
                 Kind::Backup | Kind::Child(_) => document.object.clone(),
             };
+            if let Some(schema) = Schema::of(kind) {
+                schema.normalize(&mut object);
+            }
+            // An exported object may have a status of another version, which admission ignores too.
+            object.as_object_mut().and_then(|fields| fields.remove("status"));
             let manifests = manifests(kind, object, &environment)
                 .with_context(|| format!("{}: not a {}", document.file.name, kind.as_str()))?;
             objects.extend(manifests.into_iter().map(|manifest| manifest.body));

@@ -115,7 +115,8 @@ fn policy(old: &MultiCellSpec, new: &MultiCellSpec) -> Vec<String> {
         policy.map(|policy| ranges::peers(&policy.clients)).unwrap_or_default()
     };
     if narrows(&clients(old), &clients(new)) {
-        changes.push("networkPolicy.clients: only these can connect to the gateways from now on");
+        changes
+            .push("networkPolicy.clients: only these can connect, through gateways or directly, from now on");
     }
     changes.into_iter().map(str::to_owned).collect()
 }
@@ -176,31 +177,54 @@ fn roles(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
         let has_fewer = rights(old).any(|(database, had)| {
             rights(new).all(|(other, has)| other != database || rank(has) < rank(had))
         });
+        // Each other access is another group, which a session does not notice.
+        let has_others = rights(old).any(|had| rights(new).all(|has| has != had));
         let is_owner = rights(old).any(|(_, had)| had == Some(RoleAccess::Owner));
         let is =
             new.all_roles().find(|role| role.name == was.name && (role.can_log_in() || !was.can_log_in()));
         let lost = is.map(|is| {
             privileges(was).into_iter().filter(|one| !privileges(is).contains(one)).collect::<Vec<_>>()
         });
-        let change = match is.zip(lost) {
-            None if !was.can_log_in() => continue,
-            None => "no more logins".to_owned(),
-            Some(_) if from != to => format!("sessions end and database {to:?} replaces {from:?}"),
-            Some((_, lost)) if !lost.is_empty() => format!("sessions end and no more {}", lost.join(", ")),
-            Some(_) if has_fewer => "fewer rights".to_owned(),
-            Some(_) if is_owner && old.has_own_owners() != new.has_own_owners() => {
-                let role = if new.has_own_owners() { "their own role" } else { "the group of owners" };
-                format!("sessions end, and new ones act as {role}")
+        let mut found = Vec::new();
+        match is.zip(lost) {
+            None => found.extend(was.can_log_in().then(|| "no more logins".to_owned())),
+            Some((is, lost)) => {
+                if from != to {
+                    found.push(format!("sessions end and database {to:?} replaces {from:?}"));
+                } else if has_others {
+                    found.push(format!(
+                        "sessions end and {} rights",
+                        if has_fewer { "fewer" } else { "more" }
+                    ));
+                }
+                found.extend(
+                    (!lost.is_empty()).then(|| format!("sessions end and no more {}", lost.join(", "))),
+                );
+                if is_owner && old.has_own_owners() != new.has_own_owners() {
+                    let role = if new.has_own_owners() { "their own role" } else { "the group of owners" };
+                    found.push(format!("sessions end, and new ones act as {role}"));
+                }
+                found.extend((limit(is) < limit(was)).then(|| "fewer connections".to_owned()));
+                found.extend(password(was, is).filter(|_| was.can_log_in()).map(str::to_owned));
             }
-            Some((is, _)) if limit(is) < limit(was) => "fewer connections".to_owned(),
-            Some(_) => continue,
-        };
-        changes.entry(change).or_default().push(format!("{:?}", was.name));
+        }
+        for change in found {
+            changes.entry(change).or_default().push(format!("{:?}", was.name));
+        }
     }
     let line = |(change, names): (String, Vec<String>)| {
         format!("database {:?}: {change} for {}", new.database, names.join(", "))
     };
     changes.into_iter().map(line).collect()
+}
+
+/// The change of the source of a role's password. The operator copies no password of a user's into its own Secrets.
+fn password(was: &DatabaseRole, is: &DatabaseRole) -> Option<&'static str> {
+    match (&was.password_secret_ref, &is.password_secret_ref) {
+        (None, Some(_)) => Some("the password changes, and leaves the Secret and its URIs"),
+        (Some(_), None) => Some("a random password replaces yours"),
+        (was, is) => (was != is).then_some("the password changes to that of the other Secret"),
+    }
 }
 
 /// The attributes and memberships of a role, for people.
@@ -249,7 +273,7 @@ mod tests {
         };
         for (new, loss) in [
             (with("wiki", "other", &[]), "no more logins"),
-            (with("other", "web", &[]), "sessions end and database \"other\" replaces \"wiki\""),
+            (with("other", "web", &["createdb"]), "sessions end and database \"other\" replaces \"wiki\""),
             (with("wiki", "web", &[]), "sessions end and no more \"createdb\""),
         ] {
             let told = between("/databases/templates/0/spec", [with("wiki", "web", &["createdb"]), new]);
@@ -269,8 +293,8 @@ mod tests {
         };
         for (new, loss) in [
             (with("Themselves", json!({}), true), "sessions end, and new ones act as their own role"),
-            (with("Group", json!({}), false), "fewer rights"),
-            (with("Group", json!({"access": "none"}), true), "fewer rights"),
+            (with("Group", json!({}), false), "sessions end and fewer rights"),
+            (with("Group", json!({"access": "none"}), true), "sessions end and fewer rights"),
             (with("Group", json!({"login": false}), true), "no more logins"),
             (
                 with("Group", json!({"memberOf": null}), true),
@@ -409,16 +433,35 @@ mod tests {
     }
 
     #[test]
-    fn roles_with_fewer_rights_are_listed() {
+    fn each_change_of_a_role_has_its_line() {
+        let role = |access: &str, attributes: &[&str], secret: Option<&str>| {
+            let secret = secret.map(|name| json!({"name": name, "key": "password"}));
+            json!([{"name": "app", "access": access, "attributes": attributes, "passwordSecretRef": secret}])
+        };
+        for (old, new, expected) in [
+            (role("owner", &["createdb"], None), role("readOnly", &[], None), &["fewer rights", "createdb"][..]),
+            (role("owner", &[], None), role("owner", &[], Some("a")), &["leaves the Secret"]),
+            (role("owner", &[], Some("a")), role("owner", &[], None), &["a random password"]),
+            (role("owner", &[], Some("a")), role("owner", &[], Some("b")), &["the other Secret"]),
+        ] {
+            let told = between("/databases/templates/0/spec/roles", [old, new]);
+            let are_told = told.iter().zip(expected).all(|(line, words)| line.contains(words));
+            assert!(are_told && told.len() == expected.len(), "{told:?}");
+        }
+    }
+
+    #[test]
+    fn roles_with_other_rights_are_listed() {
         let role = |access: &str| json!([{"name": "app", "access": access}]);
-        let less = &["database \"db\": fewer rights for \"app\""][..];
+        let less = &["database \"db\": sessions end and fewer rights for \"app\""][..];
+        let more = &["database \"db\": sessions end and more rights for \"app\""][..];
         for (old, new, expected) in [
             ("owner", "owner", &[][..]),
             ("owner", "readWrite", less),
             ("owner", "readOnly", less),
             ("readWrite", "readOnly", less),
-            ("readWrite", "owner", &[]),
-            ("readOnly", "readWrite", &[]),
+            ("readWrite", "owner", more),
+            ("readOnly", "readWrite", more),
         ] {
             let pointer = "/databases/templates/0/spec/roles";
             assert_eq!(between(pointer, [role(old), role(new)]), expected, "{old} → {new}");

@@ -40,6 +40,17 @@ pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
             );
         }
         let Some(old) = old else { continue };
+        let is_added = |name: &String| old.further_databases.iter().all(|it| it.name != *name);
+        for further in new.further_databases.iter().filter(|it| is_added(&it.name)) {
+            let has_own = |shard: &&MultiShard| shard.spec.database == further.name;
+            if before.iter().any(has_own) && !after.shards.iter().any(|it| has_own(&it)) {
+                let text = format!(
+                    "further database {} starts empty; copy its data with pg_dump first",
+                    quote(&further.name)
+                );
+                tell(Disruption::Revoked, text);
+            }
+        }
         if let Some(change) = lower_retention(old, new) {
             tell(Disruption::GivenUp, format!("older backups are deleted within minutes ({change})"));
         }

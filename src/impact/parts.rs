@@ -86,7 +86,7 @@ impl Part {
                 Some(Self::Backups(shard))
             }
             (unit, None) if is_workload => {
-                Some(Self::Component { name: program(manifest)?.as_str(), cell: label(labels::CELL), unit })
+                Some(Self::Component { name: program(manifest)?, cell: label(labels::CELL), unit })
             }
             _ => None,
         }
@@ -118,13 +118,17 @@ impl Part {
 }
 
 /// The component of a workload, whether it serves the cluster, a cell or a unit.
-fn program(manifest: &Manifest) -> Option<Component> {
+fn program(manifest: &Manifest) -> Option<&'static str> {
     let label = manifest.label(labels::COMPONENT)?;
-    Some(match Component::iter().find(|component| component.as_str() == label)? {
+    if label == labels::REPOSITORY_COMPONENT {
+        return Some(labels::REPOSITORY_COMPONENT);
+    }
+    let component = match Component::iter().find(|component| component.as_str() == label)? {
         Component::UnitOrch => Component::MultiOrch,
         Component::CellEtcd => Component::Etcd,
         component => component,
-    })
+    };
+    Some(component.as_str())
 }
 
 impl fmt::Display for Part {

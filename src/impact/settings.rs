@@ -49,6 +49,8 @@ fn of_others(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
     let [was, is] = [old, new].map(|shard| shard.backup.s3.as_ref().map(|s3| &s3.credentials_keys));
     let settings = [
         ("slotFailover", old.has_slot_failover() != new.has_slot_failover()),
+        ("server of the backups", old.backup.is_served() != new.backup.is_served()),
+        ("volume of the backups", old.backup.volume_name() != new.backup.volume_name()),
         ("compression", old.backup.compression != new.backup.compression),
         ("credentialsKeys", was.zip(is).is_some_and(|(was, is)| was != is)),
     ];

@@ -41,6 +41,14 @@ impl Survey {
         found.map(|(_, workload)| *workload).unwrap_or_default()
     }
 
+    /// The part about the workloads of one kind.
+    #[must_use]
+    pub fn only(&self, kind: &str) -> Self {
+        let mut part = self.clone();
+        part.workloads.retain(|key, _| key.kind == kind);
+        part
+    }
+
     /// Number of wanted pods.
     pub fn desired(&self) -> i32 {
         self.workloads.values().map(|workload| workload.desired).sum()

@@ -38,6 +38,8 @@ const ARCHIVER: &str = "with waiting as (select name, pg_catalog.now() operator(
      coalesce((select last_failed_wal from pg_catalog.pg_stat_archiver \
      where last_failed_time operator(pg_catalog.>) coalesce(last_archived_time, '-infinity')), \
      (select pg_catalog.left(pg_catalog.min(name), -6) from waiting where age operator(pg_catalog.>) interval '10 min')))";
+const SURVEY: &str =
+    concat!(include_str!("../pod/live/backups/space.sh"), include_str!("../pod/live/backups/survey.sh"));
 const CURRENT_SEGMENT: &str = "select pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_flush_lsn())";
 /// Also wakes the archiver.
 const SWITCH_SEGMENT: &str = "select pg_catalog.pg_switch_wal()";
@@ -197,7 +199,7 @@ impl Access {
             Recheck::Restore => "restore",
         };
         let arguments = [history, purpose.to_owned()];
-        let result = task.finish(include_str!("../pod/live/backups/survey.sh"), &arguments).await?;
+        let result = task.finish(SURVEY, &arguments).await?;
         let (Ok(output) | Err(output)) = &result;
         let listing = Listing(output);
         let mut survey =

@@ -2,11 +2,12 @@
 
 use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::roles::PoolerId;
+use postgres_protocol::escape::escape_literal;
 use serde::Deserialize;
 
 use super::{Access, Error, sql};
+use crate::build::POOLER_DIR;
 use crate::build::reload::Configuration;
-use crate::build::{BACKUP_PATH, POOLER_DIR};
 
 /// The answer to `space.sql`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -54,11 +55,15 @@ impl Access {
     ) -> Result<Option<Measurement>, Error> {
         const STAT: &str = r#"stat -f -c "%S %b %f %a""#;
         // The backups may be on a server that hangs.
-        let backups =
-            if with_backups { format!("timeout -s KILL 1 {STAT} {BACKUP_PATH}") } else { String::new() };
-        let stat = format!("exec >/dev/shm/multigres-space; {STAT} {POOLER_DIR}\n{backups}\ntrue");
+        let backups = if with_backups {
+            concat!(include_str!("../pod/live/backups/space.sh"), "(space 2)")
+        } else {
+            ""
+        };
+        let stat =
+            escape_literal(&format!("exec >/dev/shm/multigres-space; {STAT} {POOLER_DIR}\n{backups}\ntrue"));
         let pooler = self.pooler_of(shard, id).await?;
-        sql::ask(&pooler, &format!("copy (select where false) to program '{stat}'")).await?;
+        sql::ask(&pooler, &format!("copy (select where false) to program {stat}")).await?;
         Ok(serde_json::from_str(&sql::ask(&pooler, include_str!("space.sql")).await?).ok())
     }
 }

@@ -248,15 +248,21 @@ pub fn with_wanted_postgresql(manifest: &str) -> String {
     manifest.replace("images: {postgres: ", images)
 }
 
+/// Lets the instances mount their backup volume, so that standbys take backups, and scenarios can damage these.
+pub const SHARED_BACKUPS: &str = "    backupServer: false\n";
+
 /// The sample with two cells, with data on volumes of limited size.
 pub fn two_cells() -> Manifest {
     let text = with_wanted_postgresql(include_str!("../samples/two-cells.yaml"));
     let claim = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}";
     let limited =
         "{accessModes: [ReadWriteOnce], storageClassName: limited, resources: {requests: {storage: 1000Mi}}}";
-    let lacks_field =
-        |build: PathBuf| output(&build, &["crds"]).is_ok_and(|crds| !crds.contains("afterSeconds"));
-    let stays = if earlier_build().is_some_and(lacks_field) { "" } else { STAYS };
+    let known = |line: &'static str, field: &str| {
+        let lacks_field = |build: PathBuf| output(&build, &["crds"]).is_ok_and(|crds| !crds.contains(field));
+        if earlier_build().is_some_and(lacks_field) { "" } else { line }
+    };
+    let stays = known(STAYS, "afterSeconds");
+    let text = in_databases(&text, known(SHARED_BACKUPS, "backupServer"));
     Manifest {
         file: "two-cells.yaml",
         namespace: "multigres",
@@ -267,4 +273,10 @@ pub fn two_cells() -> Manifest {
             .replace("        pools:\n", &format!("        {stays}\n        pools:\n")),
         password: None,
     }
+}
+
+/// Adds a line to the section `databases` of a sample.
+pub fn in_databases(manifest: &str, line: &str) -> String {
+    const TEMPLATES: &str = "    templates:\n    - name: ";
+    manifest.replace(TEMPLATES, &format!("{line}{TEMPLATES}"))
 }

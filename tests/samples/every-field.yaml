@@ -123,7 +123,6 @@ spec:
       - name: short
         spec:
           replaceLostInstances: true
-          slotFailover: false
           connection: Direct
           primaryService:
             type: LoadBalancer

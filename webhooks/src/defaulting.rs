@@ -8,6 +8,7 @@
 mod additions;
 mod backup_volume;
 mod default_database;
+mod short;
 #[cfg(test)]
 mod tests;
 
@@ -48,6 +49,7 @@ pub fn cluster(spec: Json<'_>, old: Json<'_>) -> Defaults {
         additions.set(&path, enabled);
     }
     backups(&mut additions, old);
+    short::add(&mut additions, spec, old);
     for kind in ChildKind::ALL {
         match kind {
             ChildKind::TopoServer => topology(&mut additions, spec, old),
@@ -73,8 +75,11 @@ fn topology(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
         let template = |field| ["globalTopoServer", "managedSpec", field];
         additions.set(&["globalTopoServer", "managed"], true);
         additions.set(&template("image"), image(old, &template("image"), defaults::ETCD_IMAGE));
-        additions.set(&template("replicas"), defaults::ETCD_REPLICAS);
-        additions.set(&template("dataVolumeClaimTemplate"), default_values::etcd_volume());
+        let (replicas, volume) = short::etcd(spec, old);
+        additions.set(&template("replicas"), replicas);
+        additions.set(&template("dataVolumeClaimTemplate"), volume);
+        let root = ["globalTopoServer", "rootPath"];
+        additions.set(&root, before(old, &root).unwrap_or(defaults::ROOT_PATH));
     }
 }
 
@@ -91,7 +96,7 @@ fn component(additions: &mut Additions<'_>, section: &'static str, spec: Json<'_
 }
 
 fn cells(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
-    if is_map(spec, "cells") {
+    if spec.field("cells").is_none_or(Json::is_map) {
         let path = ["cells", "multiGatewayImage"];
         additions.set(&["cells", "managed"], true);
         additions.set(&path, image(old, &path, defaults::MULTIGRES_IMAGE));
@@ -115,7 +120,8 @@ fn databases(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
     additions.set(&["databases", "managed"], true);
     additions.set(&path("postgres"), image(old, &path("postgres"), defaults::POSTGRES_IMAGE));
     let pgctld = path("pgctld");
-    let new = old.is_null().then(|| pgctld_image(spec.at(&path("postgres")).and_then(Json::text)));
+    let postgres = spec.at(&path("postgres")).and_then(Json::text);
+    let new = old.is_null().then(|| pgctld_image(postgres, revision_of(spec, old)));
     if let Some(image) = new.or_else(|| before(old, &pgctld)) {
         additions.set(&pgctld, image);
     }
@@ -143,6 +149,11 @@ fn databases(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
             additions.set(&["databases", field], value);
         }
     }
+    let server = ["databases", "backupServer"];
+    let is_due = old.is_null() && Feature::BackupServer.is_in(revision_of(spec, old));
+    if let Some(value) = flag(old, &server).or(is_due.then_some(true)) {
+        additions.set(&server, value);
+    }
     // Only a new cluster gets a size, because not every existing volume can grow.
     let size = if old.is_null() {
         backup_volume::choose(spec).map(Value::from)
@@ -169,11 +180,13 @@ fn image<'a>(old: Json<'a>, path: &[&str], default: &'a str) -> &'a str {
     before(old, path).unwrap_or(default)
 }
 
-/// The image from which the PostgreSQL images of a new cluster get pgctld: the shared PostgreSQL image, unless its
-/// name is that of an image that is known to lack pgctld. An existing cluster gets none, because its pods would
-/// restart.
-fn pgctld_image(postgres: Option<&str>) -> &str {
+/// The image from which the PostgreSQL images of a new cluster get pgctld: the shared PostgreSQL image, if its name suggests
+/// that it has one. An existing cluster gets none, because its pods would restart.
+fn pgctld_image(postgres: Option<&str>, revision: Option<i32>) -> &str {
     let has_pgctld = |image: &&str| {
+        if Feature::CopiedPgctld.is_in(revision) {
+            return ["pgctld", "multigres"].iter().any(|name| image_name(image).contains(name));
+        }
         !image.is_empty() && image_name(image) != "postgres" && !Reference::split(image).is_stock_postgres()
     };
     postgres.filter(has_pgctld).unwrap_or(defaults::POSTGRES_IMAGE)
@@ -210,7 +223,7 @@ pub fn child(new: &Object<'_>) -> Defaults {
 /// True if the operator creates the etcd. With `external`, no default is stored, because `managed: false` would
 /// remain after a user removes `external`.
 fn topology_is_made(spec: Json<'_>) -> bool {
-    is_map(spec, "globalTopoServer")
+    spec.field("globalTopoServer").is_none_or(Json::is_map)
         && spec.at(&["globalTopoServer", "external"]).is_none_or(Json::is_null)
         && is_managed(flag(spec, &["globalTopoServer", "managed"]))
 }

@@ -5,6 +5,7 @@
 
 mod noise;
 mod other_operator;
+mod short;
 
 use std::collections::HashSet;
 
@@ -160,6 +161,9 @@ impl Sorted {
         let (mut errors, mut kept) = (self.errors, self.kept);
         if !errors.is_empty() || !kept.is_empty() {
             let written = new.written();
+            for one in errors.iter_mut().chain(&mut kept) {
+                short::relocate(one, &written);
+            }
             [errors, kept] =
                 [errors, kept].map(|all| in_document_order(all, &written, |one: &Located| &one.path));
         }

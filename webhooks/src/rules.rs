@@ -70,6 +70,7 @@ mod topology_moves;
 mod units;
 mod unpausing;
 mod volumes;
+mod ways;
 mod window_slips;
 mod workload_revision;
 
@@ -189,6 +190,7 @@ pub const RULES: &[Rule] = &[
     requested_backups::B02,
     schedules::B03,
     requested_backups::B07,
+    backups::server::B11,
     restores::R01,
     restores::R02,
     restores::R03,
@@ -255,6 +257,7 @@ pub const WARNINGS: &[Rule] = &[
     parameters::W39,
     connection_limits::L05,
     pg_hba::L08,
+    ways::L11,
     backups::W40,
     resources::W20,
     schedules::B06,

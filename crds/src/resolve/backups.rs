@@ -9,13 +9,16 @@ use crate::v1alpha1::{
 
 /// The backup settings of a database. The location is inherited as a whole, and the others separately.
 pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Backup {
+    let server = has_backup_server(spec, database).then_some(true);
     let (filesystem, s3) = match configured_backup_location(spec, database) {
         Some(location) => (location.filesystem.clone(), location.s3.clone()),
-        None if is_single(database) => {
-            (Some(FilesystemBackup { volume_claim_template: unshared_backup_volume(spec) }), None)
+        None => {
+            let is_shared = !is_single(database) && server.is_none();
+            let claim = if is_shared { default_backup_volume(spec) } else { unshared_backup_volume(spec) };
+            (Some(FilesystemBackup { volume_claim_template: claim, ..FilesystemBackup::default() }), None)
         }
-        None => (Some(FilesystemBackup { volume_claim_template: default_backup_volume(spec) }), None),
     };
+    let filesystem = filesystem.map(|volume| FilesystemBackup { server, ..volume });
     Backup {
         filesystem,
         s3,
@@ -24,6 +27,13 @@ pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> B
         drill: backup_setting(spec, database, |backup| backup.drill.as_ref()).cloned(),
         compression: backup_setting(spec, database, |backup| backup.compression.as_ref()).copied(),
     }
+}
+
+/// True if a pod serves the backup volume of each shard of a database.
+pub fn has_backup_server(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> bool {
+    let by_default = || spec.databases.as_ref().is_some_and(|it| it.backup_server == Some(true));
+    !is_single(database)
+        && configured_backup_location(spec, database).map_or_else(by_default, Backup::is_served)
 }
 
 /// The settings that contain the location of a database's backups: its own, those of all databases, or the default.
@@ -53,8 +63,11 @@ pub fn backup_setting<'a, T>(
 /// it is bootstrapped.
 pub fn default_backup() -> &'static Backup {
     static DEFAULT: LazyLock<Backup> = LazyLock::new(|| {
-        let volume_claim_template = default_values::backup_volume();
-        Backup { filesystem: Some(FilesystemBackup { volume_claim_template }), ..Backup::default() }
+        let volume = FilesystemBackup {
+            volume_claim_template: default_values::backup_volume(),
+            ..FilesystemBackup::default()
+        };
+        Backup { filesystem: Some(volume), ..Backup::default() }
     });
     &DEFAULT
 }
@@ -68,7 +81,7 @@ pub fn default_backup_volume(spec: &MultigresClusterSpec) -> VolumeClaimTemplate
     volume
 }
 
-/// The default backup volume of a shard with a single instance.
+/// The default backup volume of a shard in which only one pod mounts it.
 pub fn unshared_backup_volume(spec: &MultigresClusterSpec) -> VolumeClaimTemplate {
     VolumeClaimTemplate { access_modes: AccessMode::ReadWriteOnce.into(), ..default_backup_volume(spec) }
 }

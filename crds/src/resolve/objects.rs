@@ -2,7 +2,7 @@
 //!
 //! Long names are shortened, so two objects could get the same name. Admission refuses such a cluster.
 
-use super::backups::backup_location;
+use super::backups::{backup_location, has_backup_server};
 use super::children::section_is_managed;
 use super::connections::{direct_tls, is_direct};
 use super::gateway::gateways_have_budget;
@@ -221,7 +221,8 @@ fn each_of_database(
     let mut has_map = false;
     let is_direct = is_direct(spec, &template.spec);
     let has_policies = spec.has_network_policies();
-    let has_backup_volume = backup_location(spec, &template.spec).filesystem.is_some();
+    let backup_volume = backup_location(spec, &template.spec).filesystem.as_ref();
+    let has_server = has_backup_server(spec, &template.spec);
     let revision = spec.workload_revision;
     let has_certificates = Feature::StandbyBackups.is_in(revision);
     let exporter = template.spec.postgres_exporter.as_ref();
@@ -243,8 +244,12 @@ fn each_of_database(
             of_shard("NetworkPolicy", base.name());
         }
         of_shard("ConfigMap", base.pg_hba());
-        if has_backup_volume {
+        if let Some(volume) = backup_volume {
+            let mut base =
+                volume.name.as_deref().map_or_else(|| base.clone(), |name| shard.volume_base(name));
             of_shard("PersistentVolumeClaim", base.backup());
+            let kinds = ["Deployment", "Service"].into_iter().chain(has_policies.then_some("NetworkPolicy"));
+            kinds.filter(|_| has_server).for_each(|kind| of_shard(kind, base.repository()));
         }
         if has_certificates {
             of_shard("Secret", base.pgbackrest());

@@ -159,7 +159,8 @@ impl ChildResolver<'_> {
     ) -> DatabaseRecord {
         let pools = || groups.iter().flat_map(|group| &group.pools);
         let (cell, template) = clients_cell(self.spec, groups);
-        let Gateway { service, tls, .. } = gateway(self.spec, template, shard.unit.then_some(&database.spec));
+        let Gateway { service, tls, replicas, .. } =
+            gateway(self.spec, template, shard.unit.then_some(&database.spec));
         let name =
             if shard.unit { shard.names().multigateway(cell) } else { names::multigateway(&self.name, cell) };
         let mut cells: Vec<String> = pools().map(|pool| pool.cell.to_owned()).collect();
@@ -174,6 +175,8 @@ impl ChildResolver<'_> {
             reads_port: reads_port(&service)
                 .map(|reads| if shard.durability_policy.is_single() { port } else { reads }),
             tls: tls.is_some(),
+            without_gateway: replicas == 0
+                && self.spec.databases.as_ref().is_some_and(|it| it.only_needed_components == Some(true)),
             roles: database.spec.roles.clone(),
             owners_act_as: self.spec.databases.as_ref().and_then(|databases| databases.owners_act_as),
             lead: None,

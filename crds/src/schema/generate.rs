@@ -1,7 +1,9 @@
 //! Generates the CustomResourceDefinitions from the types, and adds what `schemars` cannot express.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
-    CustomResourceDefinition, JSON, JSONSchemaProps,
+    CustomResourceDefinition, JSON, JSONSchemaProps, JSONSchemaPropsOrArray,
 };
 use kube::CustomResourceExt;
 use serde_json::json;
@@ -68,9 +70,19 @@ fn shorten_fields_of_kubernetes(schema: &mut JSONSchemaProps) {
     for (name, field) in schema.properties.iter_mut().flatten() {
         if OF_KUBERNETES.contains(&name.as_str()) {
             let own = field.description.take();
-            visit(field, &mut shorten_description);
+            visit(field, &mut if name == "affinity" { refer_to_pods } else { shorten_description });
             field.description = own;
         }
+    }
+}
+
+/// Seven copies of the descriptions of an affinity would take half of the size that a definition may have.
+fn refer_to_pods(schema: &mut JSONSchemaProps) {
+    if let Some(JSONSchemaPropsOrArray::Schema(item)) = &mut schema.items {
+        item.description = None;
+    }
+    for field in schema.properties.iter_mut().flat_map(BTreeMap::values_mut) {
+        field.description = Some("As in a Pod.".to_owned());
     }
 }
 

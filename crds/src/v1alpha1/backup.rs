@@ -13,7 +13,7 @@ use crate::{defaults, names};
 /// one by one.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Backup {
-    /// A volume that all poolers of a shard share. Cannot be combined with `s3`.
+    /// A volume for each shard. Cannot be combined with `s3`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filesystem: Option<FilesystemBackup>,
     /// An S3 bucket. Cannot be combined with `filesystem`.
@@ -55,6 +55,16 @@ impl Backup {
         self.filesystem.is_some() || self.s3.is_some()
     }
 
+    /// True if a pod serves the volume.
+    pub fn is_served(&self) -> bool {
+        self.filesystem.as_ref().is_some_and(|volume| volume.server == Some(true))
+    }
+
+    /// The `name` of the volume, if it has one.
+    pub fn volume_name(&self) -> Option<&str> {
+        self.filesystem.as_ref()?.name.as_deref()
+    }
+
     /// The schedules. Empty if they are absent.
     pub fn schedules(&self) -> &[BackupSchedule] {
         self.schedules.as_deref().unwrap_or_default()
@@ -67,13 +77,21 @@ impl Backup {
     }
 }
 
-/// Backups on a shared volume, one per shard.
+/// Backups on a volume, one per shard.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FilesystemBackup {
-    /// The claim of the volume. `ReadWriteMany`, unless all poolers of a shard share a node.
+    /// The claim of the volume. Without `server`, it is `ReadWriteMany`, unless all instances of a shard share a node.
     #[serde(default)]
     pub volume_claim_template: VolumeClaimTemplate,
+    /// Lets a pod of its own serve the volume to the instances, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8.
+    /// Default: false, or true if the claim has no `accessModes`. A single instance mounts its volume itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server: Option<bool>,
+    /// A part of the name of the claim. With another one, the backups move to a new volume, which may have another class.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 20))]
+    pub name: Option<String>,
 }
 
 /// Backups in an S3 bucket.

@@ -1,5 +1,10 @@
 //! `MultigresCluster`: a database cluster, as a user describes it.
 
+#![allow(
+    dead_code,
+    reason = "for a spec with `remote`, `KubeSchema` derives a copy whose fields nothing reads"
+)]
+
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{CustomResource, KubeSchema};
@@ -17,7 +22,8 @@ use super::status::MultigresClusterStatus;
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
 
 /// The root path may be corrected only as long as the status says that no database has had data.
-const ROOT_PATH_STAYS: &str = "self.spec.globalTopoServer.rootPath == oldSelf.spec.globalTopoServer.rootPath \
+const ROOT_PATH_STAYS: &str = "!has(oldSelf.spec.globalTopoServer) || !has(oldSelf.spec.globalTopoServer.rootPath) \
+    || self.spec.globalTopoServer.rootPath == oldSelf.spec.globalTopoServer.rootPath \
     || has(oldSelf.status) && has(oldSelf.status.databases) && oldSelf.status.databases.all(name, \
     has(oldSelf.status.databases[name].initialized) && oldSelf.status.databases[name].initialized == 'False')";
 
@@ -87,9 +93,11 @@ const SHARDS_STAY: &str = "!has(self.spec.databases) || !has(self.spec.databases
     printcolumn(name = "Paused", type_ = "boolean", json_path = ".spec.paused", priority = 1),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp")
 )]
-#[serde(rename_all = "camelCase")]
+// `short.rs` completes each spec that is read.
+#[serde(remote = "Self", rename_all = "camelCase")]
 pub struct MultigresClusterSpec {
-    /// The topology server: an etcd through which the components of the cluster find each other.
+    /// The topology server: an etcd through which the components of the cluster find each other. Default: a managed one.
+    #[serde(default = "GlobalTopoServer::absent")]
     pub global_topo_server: GlobalTopoServer,
     /// The admin server. If absent, it is created with default values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -97,7 +105,8 @@ pub struct MultigresClusterSpec {
     /// The orchestrators, which elect if the operator does not. If absent, they are created with default values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub orchestrator: Option<OrchestratorSection>,
-    /// The cells: failure domains, such as zones, each with its own gateway.
+    /// The cells: failure domains, such as zones, each with its own gateway. Default: one cell, `main`.
+    #[serde(default)]
     pub cells: CellsSection,
     /// The databases, and the settings that they share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -228,7 +237,9 @@ pub struct GlobalTopoServer {
     /// If true, the operator creates and manages an etcd. Default: true, unless `external` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub managed: Option<bool>,
-    /// The key prefix of this cluster's topology, for example `/multigres/global`. Cannot be changed once there is data.
+    /// The key prefix of this cluster's topology. Cannot be changed once there is data. Default, unless `external` is set:
+    /// `/multigres/global`.
+    #[serde(default)]
     #[schemars(length(min = 1, max = 200))]
     pub root_path: String,
     /// The etcd that the operator creates if `managed` is true.
@@ -239,6 +250,12 @@ pub struct GlobalTopoServer {
     pub external: Option<ExternalTopoServer>,
 }
 
+impl GlobalTopoServer {
+    fn absent() -> Self {
+        Self { managed: None, root_path: String::new(), managed_spec: None, external: None }
+    }
+}
+
 /// The etcd that the operator creates.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
@@ -247,11 +264,11 @@ pub struct ManagedTopoServerSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Members of etcd: 1, 3, 5 or 7. Default: 3.
+    /// Members of etcd: 1, 3, 5 or 7. Default: 3, or 1 for a new cluster of single instances without `cells.templates`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 7), extend("enum" = [1, 3, 5, 7]))]
     pub replicas: Option<i32>,
-    /// The volume of each member. Default: 10Gi, `ReadWriteOnce`.
+    /// The volume of each member. Default: 10Gi, or 1Gi for a new cluster without `cells.templates`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_volume_claim_template: Option<VolumeClaimTemplate>,
     /// CPU and memory of each member.

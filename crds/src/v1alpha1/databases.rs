@@ -54,6 +54,16 @@ pub struct DatabasesSection {
     /// shrink. Default: 10Gi. A new cluster gets more if its largest data volume and its retention need it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup_volume_size: Option<Quantity>,
+    /// Lets a pod of its own serve that volume, which is then `ReadWriteOnce`. Otherwise, the instances share it, and need
+    /// `ReadWriteMany`. A new cluster gets true from `workloadRevision` 8 on. When absent: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "bool")]
+    pub backup_server: Option<bool>,
+    /// Changes some defaults: there is no admin server, and gateways and orchestrators run only if a database needs them.
+    /// The Services of gateways have the type `ClusterIP`. A new cluster without `cells.templates` gets true. When absent: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "bool")]
+    pub only_needed_components: Option<bool>,
     /// One template per database.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]
@@ -109,10 +119,17 @@ pub struct DatabaseTemplate {
     pub spec: DatabaseTemplateSpec,
 }
 
-/// Settings of a database. Exactly one of `pools` and `tableGroups` is set.
+/// Settings of a database. Exactly one of `storage`, `pools` and `tableGroups` is set.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DatabaseTemplateSpec {
+    /// Number of instances of a database with `storage`. One is a single instance, without failover. Default: 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 100))]
+    pub instances: Option<i32>,
+    /// Size of the data volume of each instance, for example `10Gi`. With `instances`, it stands for one entry of `pools`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub storage: Option<Quantity>,
     /// Images of this database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub images: Option<DatabaseImages>,
@@ -254,7 +271,8 @@ pub struct PostgresExporter {
 /// The pools of one cell. An instance of either pool can become the primary.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CellPools {
-    /// The cell that the pools run in.
+    /// The cell that the pools run in. Default: the only one.
+    #[serde(default)]
     #[schemars(with = "String", length(max = 63))]
     pub cell: ShortString,
     /// The pool in which the primary should run. Set it in exactly one entry. See `primaryPreference`.
@@ -375,7 +393,8 @@ pub struct Pool {
     /// commits. Before `workloadRevision` 6, they may still be elected.
     #[serde(rename = "type")]
     pub type_: PoolType,
-    /// The cell that the pool runs in.
+    /// The cell that the pool runs in. Default: the only one.
+    #[serde(default)]
     #[schemars(with = "String", length(max = 63))]
     pub cell: ShortString,
     /// Number of instances in each shard. Default: 1.

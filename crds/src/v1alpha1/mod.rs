@@ -19,6 +19,7 @@ mod pods;
 mod postgresql;
 mod primaries;
 mod roles;
+mod short;
 mod status;
 mod topo_server;
 mod unit;

@@ -263,6 +263,9 @@ pub struct DatabaseRecord {
     /// True if the gateway requires TLS. The connection Secrets then have the `sslmode` `require`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
+    /// True if no gateway runs, because none is needed. The connection Secrets then name none.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_gateway: bool,
     /// Roles for applications.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]
@@ -370,9 +373,23 @@ impl MultiShardSpec {
         s3.shard_prefix(&self.published_as())
     }
 
+    fn backup_names(&self) -> names::ShardBase {
+        self.backup.volume_name().map_or_else(|| self.names().base(), |name| self.names().volume_base(name))
+    }
+
+    /// Name of the claim of the backup volume.
+    pub fn backup_claim(&self) -> String {
+        self.backup_names().backup().to_owned()
+    }
+
+    /// Name of the Deployment and the Service that serve that volume, if any do.
+    pub fn backup_server(&self) -> Option<String> {
+        self.backup.is_served().then(|| self.backup_names().repository().to_owned())
+    }
+
     /// The location in which the shard should have its backups.
     pub fn repository(&self) -> RestoreRepository {
-        let claim = || RestoreClaim { name: self.names().backup(), path: None };
+        let claim = || RestoreClaim { name: self.backup_claim(), path: None };
         RestoreRepository { s3: self.backup.s3.clone(), claim: self.backup.s3.is_none().then(claim) }
     }
 
@@ -383,7 +400,8 @@ impl MultiShardSpec {
     ) -> Option<&'s RestoreRepository> {
         status?.repository.as_ref().filter(|former| match (&former.s3, &self.backup.s3) {
             (Some(former), Some(wanted)) => !former.is_same_place(wanted),
-            (former, wanted) => former.is_some() != wanted.is_some(),
+            (None, None) => former.claim.as_ref().is_some_and(|claim| claim.name != self.backup_claim()),
+            _ => true,
         })
     }
 

@@ -14,7 +14,7 @@ pub type AccessModes = ShortList<AccessMode>;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct VolumeClaimTemplate {
-    /// Access modes of the volume, for example `ReadWriteOnce`.
+    /// Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`.
     #[serde(default, skip_serializing_if = "AccessModes::is_empty")]
     #[schemars(with = "Vec<AccessMode>", length(max = 4))]
     pub access_modes: AccessModes,

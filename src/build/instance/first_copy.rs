@@ -8,7 +8,7 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, MultiShardStatus, ShardPool, Truth};
 
 use super::parameters::{CONFIGURATION_PATH, set_script};
-use super::{bucket_check, own_image, recovery};
+use super::{bucket_check, own_image, pgbackrest, recovery};
 use crate::build::container::container;
 use crate::build::repository::{self, Repository};
 use crate::build::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, POOLER_DIR};
@@ -63,15 +63,16 @@ pub fn name_replaceable(shard: &MultiShard, pod: &str, manifests: &mut [Manifest
 }
 
 /// The init container that runs the script. After a return to an older revision, the ConfigMap lacks it.
-pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool) -> Option<Container> {
+pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool, backups: &Repository) -> Option<Container> {
     if !shard.pods.has(Feature::FirstCopy) {
         return None;
     }
-    let mut settings = Repository::of(shard).settings(shard);
+    let mut settings = backups.settings(shard);
     settings.push(recovery::with_archive_timeout(recovery::restore_command(CONFIGURATION_PATH)));
     let mut mounts =
         vec![volume::mount(DATA, POOLER_DIR), volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH)];
-    mounts.extend(shard.backup.filesystem.as_ref().map(|_| volume::mount_read_only(BACKUPS, BACKUP_PATH)));
+    mounts.extend(backups.claim().map(|_| volume::mount_read_only(BACKUPS, BACKUP_PATH)));
+    mounts.extend(shard.backup.is_served().then(pgbackrest::certificate_mount));
     mounts.extend(repository::authority(shard).map(|(_, mount)| mount));
     let script = format!("{CONFIGURATION_PATH}/{FILE}");
     let copy = Container {

@@ -61,6 +61,31 @@ pub fn standby_options(primary: &str) -> [String; 8] {
     ]
 }
 
+/// Settings of a client of the pod that serves a repository.
+pub fn client_settings(host: &str, port: i32) -> Vec<EnvVar> {
+    let own = [("", host), ("_TYPE", "tls"), ("_PORT", &port.to_string())];
+    let own = own.map(|(name, value)| env(&format!("PGBACKREST_REPO1_HOST{name}"), value));
+    own.into_iter().chain(connection_settings("REPO1_HOST")).collect()
+}
+
+/// Settings of that pod.
+pub fn server_settings(port: i32) -> Vec<EnvVar> {
+    let own = [("PORT", &port.to_string()), ("AUTH", &format!("{NAME}=*"))];
+    let own = own.map(|(name, value)| env(&format!("PGBACKREST_TLS_SERVER_{name}"), value));
+    own.into_iter().chain(connection_settings("TLS_SERVER")).collect()
+}
+
+/// The certificate of either side. With the keepalives, a peer whose node has died holds no lock for long.
+fn connection_settings(side: &str) -> impl Iterator<Item = EnvVar> {
+    let files =
+        [("CA", "ca.crt".to_owned()), ("CERT", format!("{NAME}.crt")), ("KEY", format!("{NAME}.key"))];
+    let file = move |(name, file)| {
+        env(&format!("PGBACKREST_{side}_{name}_FILE"), &format!("{CERTIFICATE_PATH}/{file}"))
+    };
+    let keepalive = |(name, value)| env(&format!("PGBACKREST_TCP_KEEP_ALIVE_{name}"), value);
+    files.map(file).into_iter().chain([("IDLE", "15"), ("INTERVAL", "5"), ("COUNT", "3")].map(keepalive))
+}
+
 /// Prevents pgBackRest from expiring other backups after each backup. The operator expires backups according to the
 /// retention of the database. Multigres v0.1.0 would keep fixed numbers.
 pub fn no_expiry() -> EnvVar {

@@ -19,8 +19,10 @@ use crate::build::digest::digest;
 use crate::build::observability::{with_metrics, with_pgctld_metrics};
 use crate::build::pod::Pod;
 use crate::build::ports::{
-    EXPORTER_METRICS, PGBACKREST, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP, POSTGRES,
+    EXPORTER_METRICS, PGBACKREST, PGBACKREST_OF_POOLERS, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP,
+    POSTGRES,
 };
+use crate::build::repository::Repository;
 use crate::build::volume::{
     BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PASSWORD_FILE, PGCTLD_SOCKET, PGDATA, POOLER_DIR, SOCKET_DIR,
 };
@@ -110,7 +112,7 @@ impl<'a> Pooler<'a> {
             .chain(own_image::assumption_check(settings, pool, PGCTLD))
             .chain(initdb::check(self.shard, pool))
             .chain(bucket_check::init_container(self.shard, pool))
-            .chain(first_copy::init_container(self.shard, pool));
+            .chain(first_copy::init_container(self.shard, pool, &self.repository()));
         Pod {
             settings,
             placement: pool.placement.as_deref(),
@@ -168,7 +170,7 @@ impl<'a> Pooler<'a> {
             restart_policy: Some("Always".to_owned()),
             command: Some(vec![program.to_owned()]),
             args: Some(args),
-            env: Some(self.shared_env()),
+            env: Some(self.shared_env(PGBACKREST)),
             ports: Some(ports),
             startup_probe: Some(startup),
             volume_mounts: Some(mounts),
@@ -243,7 +245,7 @@ impl<'a> Pooler<'a> {
             container = pooler_role::in_pooler(container);
         }
         let env = container.env.get_or_insert_default();
-        env.extend(self.shared_env());
+        env.extend(self.shared_env(PGBACKREST_OF_POOLERS));
         let restore_command = recovery::restore_command(CONFIGURATION_PATH);
         if self.shard.is_backed_up_by_standbys() {
             env.extend([recovery::with_archive_timeout(restore_command), pgbackrest::no_expiry()]);
@@ -281,19 +283,21 @@ impl<'a> Pooler<'a> {
         }
     }
 
-    /// Environment variables that pgctld and multipooler share.
-    fn shared_env(&self) -> Vec<EnvVar> {
+    fn repository(&self) -> Repository {
+        Repository::for_writers(self.shard, self.namespace, self.env)
+    }
+
+    /// Environment variables that pgctld and multipooler share, except for the `port` of the server of their backups.
+    fn shared_env(&self, port: i32) -> Vec<EnvVar> {
         let mut shared = vec![env("PGDATA", PGDATA), env("POSTGRES_PASSWORD_FILE", PASSWORD_FILE)];
-        shared.extend(self.shard.backup.s3.iter().flat_map(repository::s3_credentials));
-        shared.extend(repository::verification(self.shard));
+        shared.extend(self.repository().overrides(self.shard, port));
         shared.extend(pgbackrest::compression(self.shard));
         shared
     }
 
     /// Volume mounts that pgctld and multipooler share.
     fn shared_mounts(&self) -> Vec<VolumeMount> {
-        let backups = self.shard.backup.filesystem.as_ref();
-        let backups = backups.map(|_| volume::mount(BACKUPS, BACKUP_PATH));
+        let backups = self.repository().claim().map(|_| volume::mount(BACKUPS, BACKUP_PATH));
         let password = volume::mount_read_only(PASSWORD, PASSWORD_PATH);
         let certificate = self.shard.is_backed_up_by_standbys().then(pgbackrest::certificate_mount);
         let authority = repository::authority(self.shard).map(|(_, mount)| mount);
@@ -314,9 +318,7 @@ impl<'a> Pooler<'a> {
             // The default of 64 MiB is too small for parallel queries.
             volume::memory(SHARED_MEMORY, self.shared_memory_limit().as_ref()),
         ];
-        if self.shard.backup.filesystem.is_some() {
-            volumes.push(volume::claimed(BACKUPS, names.backup()));
-        }
+        volumes.extend(self.repository().claim().map(|claim| volume::claimed(BACKUPS, claim.clone())));
         if self.shard.is_backed_up_by_standbys() {
             volumes.push(pgbackrest::certificate_volume(self.shard, self.namespace, self.env));
         }

@@ -11,6 +11,7 @@ pub const FILES: &[(&str, &str)] = &[
     (ENTRY, include_str!("../../pod/live/instance.sh")),
     ("refresh.sh", include_str!("../../pod/live/refresh.sh")),
     ("reload.sh", include_str!("../../pod/live/reload.sh")),
+    ("repository.sh", include_str!("../../pod/live/repository.sh")),
     ("slots.sh", include_str!("../../pod/live/slots.sh")),
     ("archive_wal.sh", include_str!("../../pod/live/archive_wal.sh")),
     ("prefetch.sh", include_str!("../../pod/live/prefetch.sh")),

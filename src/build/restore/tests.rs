@@ -41,7 +41,7 @@ fn the_repository_of_the_source_is_mounted_read_only() {
         path: Some("/old/".to_owned()),
         beside: Some([("a".to_owned(), "b".to_owned())].into()),
     };
-    let pod = pod(&restore(&shard(&volume()), &from(&json!(null)), &source));
+    let pod = pod(&restore(&shard(&volume()), &from(&json!(null)), &source, &Environment::default()));
     let (data, backup) = (&pod["initContainers"][0], &pod["containers"][0]);
     let claim_of = |container: &Value| {
         let mounts = container["volumeMounts"].as_array().unwrap();
@@ -126,7 +126,7 @@ fn the_restore_target_becomes_options_of_pgbackrest() {
             &["--type=immediate", "--set=20261130-020003F", "--target-action=promote"],
         ),
     ] {
-        let pod = pod(&restore(&shard(&volume()), &from(&moment), &source));
+        let pod = pod(&restore(&shard(&volume()), &from(&moment), &source, &Environment::default()));
         let expected: Vec<&str> = ["data"].iter().chain(options).copied().collect();
         assert_eq!(pod["initContainers"][0]["args"], json!(expected), "{moment}");
     }
@@ -136,7 +136,7 @@ fn the_restore_target_becomes_options_of_pgbackrest() {
 fn the_label_of_a_restore_identifies_its_request() {
     let source = Repository::of(&shard(&volume()).spec);
     let label = |from: &RestoreFrom| {
-        let manifests = restore(&shard(&volume()), from, &source);
+        let manifests = restore(&shard(&volume()), from, &source, &Environment::default());
         assert!(manifests.iter().all(|manifest| manifest.label(REQUEST) == Some(&request(from))));
         let job = format!("restore-8a3f-{}", request(from));
         assert_eq!(variable(&pod(&manifests)["containers"][0], "JOB_ID"), Some(job.as_str()));

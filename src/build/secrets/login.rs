@@ -116,7 +116,9 @@ impl Login<'_> {
 
     /// True for a direct role of the main database, the only one that gateways serve.
     fn names_gateway_too(&self) -> bool {
-        self.is_direct() && self.shard.spec.further_database_of(self.role).is_none()
+        self.is_direct()
+            && !self.record.without_gateway
+            && self.shard.spec.further_database_of(self.role).is_none()
     }
 
     fn is_direct(&self) -> bool {

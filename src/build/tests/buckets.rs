@@ -64,7 +64,8 @@ fn a_moving_shard_checks_the_new_bucket_and_has_its_backups_in_the_former_place(
 
 /// The pods of an instance, and of a restore from the same bucket.
 fn instance_and_restore(shard: &MultiShard) -> [PodSpec; 2] {
-    let objects = restore(shard, &RestoreFrom::default(), &Repository::of(&shard.spec));
+    let objects =
+        restore(shard, &RestoreFrom::default(), &Repository::of(&shard.spec), &Environment::default());
     let job: k8s_openapi::api::batch::v1::Job = all("Job", &objects).remove(0);
     [pods(&shard.build(&Environment::default())).remove(0), job.spec.unwrap().template.spec.unwrap()]
 }

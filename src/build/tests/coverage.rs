@@ -15,6 +15,10 @@ fn other_spellings() -> MultigresCluster {
     serde_saphyr::from_str(include_str!("../../../tests/samples/other-spellings.yaml")).unwrap()
 }
 
+fn short() -> MultigresCluster {
+    serde_saphyr::from_str(include_str!("../../../tests/samples/short.yaml")).unwrap()
+}
+
 /// All fields of a schema that hold a value. Affinity and tolerations are ignored, because they are copied to pods as
 /// a whole.
 fn leaves(schema: &Value, path: &mut Vec<String>, found: &mut Vec<Vec<String>>) {
@@ -52,7 +56,7 @@ fn has(value: &Value, path: &[String]) -> bool {
 fn the_samples_cover_every_field_of_the_schema() {
     let further =
         serde_saphyr::from_str(include_str!("../../../tests/samples/further-databases.yaml")).unwrap();
-    let samples = [sample(), further, every_option(), every_field(), other_spellings()];
+    let samples = [sample(), further, every_option(), every_field(), other_spellings(), short()];
     let specs: Vec<Value> = samples.iter().map(|cluster| to_value(&cluster.spec).unwrap()).collect();
     let crd = crds().into_iter().find(|crd| crd.spec.names.kind == "MultigresCluster").unwrap();
     let version = to_value(&crd.spec.versions[0]).unwrap();
@@ -61,6 +65,10 @@ fn the_samples_cover_every_field_of_the_schema() {
     assert!(paths.len() > 150, "{}", paths.len());
     // Admission refuses this field for etcd.
     paths.retain(|path| !path.join(".").ends_with("managedSpec.dataVolumeClaimTemplate.growUpTo"));
+    // These become a pool when a spec is read.
+    paths.retain(|path| {
+        !["spec.instances", "spec.storage"].iter().any(|field| path.join(".").ends_with(field))
+    });
     paths.retain(|path| !specs.iter().any(|spec| has(spec, path)));
     let missing: Vec<String> = paths.iter().map(|path| path.join(".")).collect();
     assert!(missing.is_empty(), "add these fields to tests/samples/every-field.yaml: {missing:#?}");
@@ -73,5 +81,14 @@ fn golden_every_field() {
     }
     for (index, (kind, yaml)) in by_child(&rendered(&other_spellings())).iter().enumerate() {
         insta::assert_snapshot!(format!("other-spellings-{index}-{kind}"), yaml);
+    }
+}
+
+#[test]
+fn golden_short_form() {
+    for (index, (kind, yaml)) in
+        by_child(&rendered(&short())).iter().enumerate().filter(|(_, it)| it.0 == "MultiShard")
+    {
+        insta::assert_snapshot!(format!("short-{index}-{kind}"), yaml);
     }
 }

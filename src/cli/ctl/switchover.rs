@@ -54,7 +54,9 @@ pub struct Args {
 pub async fn run(session: &Session, args: &Args) -> Exit {
     let (shard, primary) = movable_primary(session, args).await?;
     let unit = Unit::of(&shard.spec.names()).to_string();
-    if let Some(loss) = shard.status.as_ref().and_then(|it| lost_slots(&it.logical_slots, &it.following_slots)) {
+    if let Some(loss) =
+        shard.status.as_ref().and_then(|it| lost_slots(&it.logical_slots, &it.following_slots))
+    {
         eprintln!("warning: {loss}");
     }
     if !args.yes {

@@ -150,6 +150,7 @@ pub fn growing(shard: &MultiShard, cx: &Context) -> Option<Growth> {
             Some(pool) => {
                 &shard.spec.pools.iter().find(|other| other.name == *pool)?.data_volume_claim_template
             }
+            None if key.name != shard.spec.backup_claim() => return None,
             None => &shard.spec.backup.filesystem.as_ref()?.volume_claim_template,
         };
         let wanted = template.resources.requests.storage.as_ref()?;

@@ -153,7 +153,9 @@ fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
             *value = after;
         }
     }
-    if let Some((volume, wanted)) = shard.backup.filesystem.as_mut().zip(wanted.backup.filesystem.as_ref()) {
+    if let Some((volume, wanted)) = shard.backup.filesystem.as_mut().zip(wanted.backup.filesystem.as_ref())
+        && volume.name == wanted.name
+    {
         grow(&mut volume.volume_claim_template, &wanted.volume_claim_template);
     }
     let roles = roles_meanwhile(shard, wanted);

@@ -48,7 +48,8 @@ pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) -> Backups {
     // A task that ends in between has then changed its request, or still counts as running.
     let backups = cx.memory.backups.known(shard, |known| Backups {
         task: known.task(),
-        from_standbys: shard.spec.is_backed_up_by_standbys(),
+        // pgBackRest cannot reach both a primary and a repository on other hosts.
+        from_standbys: shard.spec.is_backed_up_by_standbys() && !shard.spec.backup.is_served(),
         restorable: known
             .repository
             .restorable(now)

@@ -73,12 +73,7 @@ fn claim(shard: &MultiShard, cx: &Context, name: String, template: &VolumeClaimT
 }
 
 fn backup_claim(shard: &MultiShard, cx: &Context) -> Option<Claim> {
-    claim(
-        shard,
-        cx,
-        shard.spec.names().backup(),
-        &shard.spec.backup.filesystem.as_ref()?.volume_claim_template,
-    )
+    claim(shard, cx, shard.spec.backup_claim(), &shard.spec.backup.filesystem.as_ref()?.volume_claim_template)
 }
 
 /// The shard that a new one is restored from, if it exists.

@@ -1,7 +1,7 @@
 //! Applies the objects of a shard, as far as its decision and its state allow.
 
 use multigres_crds::kind::StoredObject;
-use multigres_crds::labels;
+use multigres_crds::labels::{self, Labels};
 use multigres_crds::v1alpha1::{ImportStatus, MultiShard};
 use multigres_planner::shard::{Decision, Pool, ShardState};
 
@@ -16,7 +16,7 @@ use crate::build::{bucket_mark, disruption_budget, first_copy};
 use crate::controllers::child::objects::apply as apply_all;
 use crate::controllers::child::wanted::Wanted;
 use crate::controllers::child::{Pass, tenant, volumes};
-use crate::observe::ObjectKey;
+use crate::observe::{ObjectKey, Observed};
 
 /// Applies the Secrets that pods need, the workloads, and the Jobs of imports, restores and drills.
 pub async fn apply(
@@ -55,14 +55,7 @@ pub async fn apply(
     if backups::foreign_prefix(shard, cx).is_some() {
         wanted.hold_new_pods(|key| cx.objects.get(key));
     }
-    // After a move to a bucket, the volume has the older backups.
-    if shard.spec.backup.filesystem.is_none() {
-        wanted.kept.push(ObjectKey::new(
-            "PersistentVolumeClaim",
-            shard.namespace_str(),
-            &shard.spec.names().backup(),
-        ));
-    }
+    keep_former_backups(shard, cx, wanted);
     // A reader without data would initialize a new shard, because it does not share the locks of the voters.
     if !cx.topology.is_absent() && !seen.state.roles.is_led() {
         let readers = shard.spec.pools.iter().filter(|pool| shard.spec.has_readers_in(pool));
@@ -78,6 +71,20 @@ pub async fn apply(
     // A drill that cannot start must not block anything else.
     drill::note_attempt(shard, cx, &apply_all(shard, cx, &drill).await.troubles).await;
     (restore, import)
+}
+
+/// Keeps the volumes that have older backups. Their server stays while instances may still use it.
+fn keep_former_backups(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
+    let objects = cx.objects.controlled_by(shard.uid_str());
+    let instances = Labels::of_shard(&shard.spec.names()).selector();
+    let pods = cx.objects.labeled(shard.namespace_str(), "Pod", &instances);
+    let is_kept = |(key, object): &(ObjectKey, Observed)| {
+        if object.has_label(labels::COMPONENT, labels::REPOSITORY_COMPONENT) {
+            return pods.iter().any(|(_, pod)| pod.has_label(labels::REPOSITORY, &key.name));
+        }
+        key.kind == "PersistentVolumeClaim" && key.name.ends_with("-backup")
+    };
+    wanted.kept.extend(objects.into_iter().filter(is_kept).map(|(key, _)| key));
 }
 
 /// Keeps the instances that may not be removed yet, with their objects and the disruption budget that protects them.

@@ -61,7 +61,7 @@ pub async fn plan(
     if let (RestoreStep::Create | RestoreStep::Await, Some(source)) = (step, &source) {
         let mut grown = shard.clone();
         grown.status.get_or_insert_default().grown_volumes = sizes;
-        let objects = restore::restore(&grown, from, source);
+        let objects = restore::restore(&grown, from, source, &cx.environment);
         wanted.manifests.extend(missing(objects, step == RestoreStep::Await, volume.as_ref()));
     }
     match step {
@@ -252,7 +252,7 @@ mod tests {
             cluster.spec.databases.as_mut().unwrap().default_database = default_database.map(str::to_owned);
             let prefix = |shard: MultiShard| match repository_of(&shard)? {
                 Repository::Bucket { prefix, .. } => Some(prefix),
-                volume @ Repository::Volume { .. } => panic!("{volume:?}"),
+                other => panic!("{other:?}"),
             };
             let prefixes: Vec<_> = multigres_crds::resolve::shards(&cluster).map(prefix).collect();
             let full = |end: &str| format!("example-sharded-cluster/production_db{end}");

@@ -37,7 +37,8 @@ fn compare(
         spec.place_of(&pod.name).is_some_and(|(pool, _)| pool.slot_failover && counts(pod, pool))
     };
     cx.memory.with(shard, |known| {
-        let primary = known.inspected.answer(state.pods.iter().find(is_primary)?).filter(|it| it.is_primary)?;
+        let primary =
+            known.inspected.answer(state.pods.iter().find(is_primary)?).filter(|it| it.is_primary)?;
         let is_copied = |slot: &String| {
             let mut standbys = state.pods.iter().filter(|pod| !is_primary(pod)).filter(votes);
             standbys.all(|pod| known.inspected.answer(pod).is_some_and(|it| it.failover_slots.contains(slot)))
@@ -56,7 +57,8 @@ pub fn of(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<Slots>
 /// True if a return to the preferred pools could lose a slot. No slot is worth that.
 pub fn prevent_failback(shard: &MultiShard, cx: &Context, state: &ShardState) -> bool {
     shard.spec.has_slot_failover()
-        && compare(shard, cx, state, |_, pool| shard.spec.prefers(pool)).is_none_or(|it| !it.missing.is_empty())
+        && compare(shard, cx, state, |_, pool| shard.spec.prefers(pool))
+            .is_none_or(|it| !it.missing.is_empty())
 }
 
 /// The reason for which a planned action waits, if it does.
@@ -67,7 +69,8 @@ pub async fn delay(
     action: Option<&Action>,
 ) -> Option<(Reason, String)> {
     let Some(Action::HandOver { to, .. }) = action.filter(|_| shard.spec.has_slot_failover()) else {
-        cx.memory.with(shard, |known| known.awaits_slots.take_if(|since| state.now.since(*since) > 2 * PATIENCE));
+        cx.memory
+            .with(shard, |known| known.awaits_slots.take_if(|since| state.now.since(*since) > 2 * PATIENCE));
         return None;
     };
     let missing = compare(shard, cx, state, |pod, _| pod.name == *to).map(|slots| slots.missing);
@@ -75,14 +78,16 @@ pub async fn delay(
         cx.memory.with(shard, |known| known.awaits_slots = None);
         return None;
     }
-    let names = missing.map_or_else(|| "the slots".to_owned(), |it| shorten(&it.join(", "), 200).into_owned());
+    let names =
+        missing.map_or_else(|| "the slots".to_owned(), |it| shorten(&it.join(", "), 200).into_owned());
     let since = cx.memory.with(shard, |known| *known.awaits_slots.get_or_insert(state.now));
     if state.now.since(since) < PATIENCE {
         let message = format!("the handover waits up to three minutes for pod {to} to copy {names}");
         return Some((Reason::AwaitingSlots, message));
     }
     cx.memory.with(shard, |known| known.awaits_slots = None);
-    let note = format!("Pod {to} becomes the primary without a copy of {names}; their consumers must start anew");
+    let note =
+        format!("Pod {to} becomes the primary without a copy of {names}; their consumers must start anew");
     cx.events.warning(&shard.object_ref(&()), EventReason::SlotDropped, note).await;
     None
 }

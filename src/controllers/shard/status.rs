@@ -152,7 +152,7 @@ pub fn status(
     found: Option<MultiShardStatus>,
     parts: StatusParts,
 ) -> MultiShardStatus {
-    let name = shard.spec.names();
+    let (name, survey) = (shard.spec.names(), &survey.only("StatefulSet"));
     let pool = |pool: &ShardPool| {
         let workload = survey.workload(&name.pool(&pool.name));
         let ready_instances = workload.ready.min(pool.replicas);

@@ -83,7 +83,7 @@ fn the_gateways_of_a_unit_are_told_apart_and_its_roles_are_told_once() {
     assert_eq!(
         between(old, new),
         [
-            "database \"b\": fewer rights for \"app\"",
+            "database \"b\": sessions end and fewer rights for \"app\"",
             "multigateway east of b/default/0-80: port 5432 → 6432: clients must connect to the new one",
             "multigateway east of b/default/80-inf: port 5432 → 6432: clients must connect to the new one",
             "multigateway east of b/0-80: 2 → 1 pods",

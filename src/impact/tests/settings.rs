@@ -38,6 +38,7 @@ fn each_change_reloads_or_restarts_and_names_the_slots_that_it_loses() {
 fn slots_with_copies_are_lost_only_if_the_failover_of_slots_ends() {
     let mut old: Value = serde_saphyr::from_str(SAMPLE).unwrap();
     old["spec"]["workloadRevision"] = json!(8);
+    old["spec"]["databases"]["postgresql"] = json!({"sizing": "Auto"});
     old["spec"]["databases"]["templates"][0]["spec"]["slotFailover"] = json!(true);
     old["status"] =
         json!({"databases": {"users_db": {"logicalSlots": ["cdc", "other"], "followingSlots": ["cdc"]}}});

@@ -11,6 +11,7 @@ trap 'exit 143' TERM
 stanza=$1 config=$2
 run() { timeout -s KILL 8 pgbackrest "$stanza" "$config" "$@"; }
 
+[ -z "${PGBACKREST_REPO1_HOST:-}" ] || run start
 run stanza-create && exit
 files=$(run --recurse repo-ls archive && run --recurse repo-ls backup)
 # Each complete backup has a manifest, and each database that has had a primary is beyond timeline 1.
@@ -21,6 +22,12 @@ for file in $files; do
     multigres/??-*/*) exit 1 ;;
     esac
 done
+if [ -n "${PGBACKREST_REPO1_HOST:-}" ]; then
+    # `repo-rm` fails on the repository of another host.
+    run stop && run --force stanza-delete || :
+    run start
+    exit 1
+fi
 run --recurse repo-rm archive/multigres
 run --recurse repo-rm backup/multigres
 exit 1

@@ -55,7 +55,9 @@ impl<'a> Listing<'a> {
     /// True if the listed repository is that of a spec.
     pub fn is_of(self, shard: &MultiShardSpec) -> bool {
         let found = ["s3-bucket", "s3-region", "s3-endpoint", "path"].map(|key| self.values(key).next());
-        let Some(s3) = &shard.backup.s3 else { return found[0].is_none() };
+        let Some(s3) = &shard.backup.s3 else {
+            return found[0].is_none() && self.values("volume").next() == shard.backup.volume_name();
+        };
         let endpoint = s3.endpoint.clone().unwrap_or_else(|| format!("s3.{}.amazonaws.com", s3.region));
         let path = format!("/{}/multigres", shard.backup_prefix(s3));
         found == [&s3.bucket, &s3.region, &endpoint, &path].map(|value| Some(value.as_str()))

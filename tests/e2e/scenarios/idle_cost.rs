@@ -1,4 +1,5 @@
-//! A benchmark of the CPU time of idle clusters: revision 7 in turns with the newest.
+//! A benchmark of the start and the CPU time of idle clusters. The long form with revision 7 takes turns with the same with the newest
+//! revision, and with the short form.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -10,45 +11,47 @@ use kube::api::ListParams;
 use multigres_crds::revision::{NEWEST, REVISION_7};
 use tokio::time::sleep;
 
-use super::handover::NAMESPACE;
+use super::nodes::{long_form, short_form};
 use super::sizing::median;
-use crate::bench::{Bench, delete_namespace, two_cells};
-use crate::cluster::Cluster;
+use crate::bench::{Bench, delete_namespace};
+use crate::cluster::{Cluster, Manifest, create_namespace};
 use crate::soak;
 
 /// Time for which a cluster settles, and then for which it is measured. The watchdog and autovacuum run once in it.
 const IDLE: Duration = Duration::from_mins(1);
 /// Prints the milliseconds of CPU time of the processes of container `$0`, with those of their ended children.
 const USED: &str = r#"grep -ls "${0#*://}" /proc/[0-9]*/cgroup | sed 's/cgroup$/stat/' | xargs cat 2>/dev/null |
-    awk '{ sub(/.*\) /, ""); ticks += $12 + $13 + $14 + $15 } END { print ticks * 10 }'"#;
+    awk '{ sub(/.*\) /, ""); ticks += $12 + $13 + $14 + $15 } END { print NR ? ticks * 10 : -1 }'"#;
 
 pub async fn idle_clusters_are_compared(bench: &mut Bench) -> anyhow::Result<()> {
-    bench.discard_cluster().await?;
-    let mut figures = BTreeMap::<String, [Vec<f64>; 2]>::new();
+    let mut figures = BTreeMap::<String, [Vec<f64>; 3]>::new();
     for _ in 0..soak::rounds(1) {
-        for (turn, revision) in [REVISION_7, NEWEST].into_iter().enumerate() {
-            for (name, millicores) in measure(bench, revision).await? {
-                figures.entry(name).or_default()[turn].push(millicores);
+        let mut older = long_form()?;
+        older.text =
+            older.text.replacen("\nspec:\n", &format!("\nspec:\n  workloadRevision: {REVISION_7}\n"), 1);
+        for (turn, manifest) in [older, long_form()?, short_form()?].into_iter().enumerate() {
+            let namespace = manifest.namespace;
+            for (name, figure) in measure(bench, manifest).await? {
+                figures.entry(name).or_default()[turn].push(figure);
             }
-            delete_namespace(&bench.node, NAMESPACE).await?;
+            delete_namespace(&bench.node, namespace).await?;
         }
     }
     for (name, runs) in figures {
-        let [old, new] = runs.map(median);
+        let [old, new, short] = runs.map(|runs| if runs.is_empty() { 0.0 } else { median(runs) });
         bench.report.note(&format!(
-            "{name}: {old:.1} millicores with revision 7, {new:.1} with {NEWEST}: {:.2}",
-            new / old
+            "{name}: {old:.1} with revision 7, {new:.1} with {NEWEST}, {short:.1} in the short form"
         ));
     }
     Ok(())
 }
 
-/// The millicores of the containers of each name, and of all.
-async fn measure(bench: &Bench, revision: i32) -> anyhow::Result<BTreeMap<String, f64>> {
-    let mut manifest = two_cells().within(NAMESPACE);
-    manifest.text =
-        manifest.text.replacen("\nspec:\n", &format!("\nspec:\n  workloadRevision: {revision}\n"), 1);
-    let cluster = Cluster::online(&bench.node, &bench.report, manifest).await?;
+/// The seconds until a cluster is Ready, and the millicores of the containers of each name, and of all.
+async fn measure(bench: &Bench, manifest: Manifest) -> anyhow::Result<BTreeMap<String, f64>> {
+    create_namespace(&bench.node, manifest.namespace).await?;
+    let began = Instant::now();
+    let cluster = Cluster::applied_directly(&bench.node, &bench.report, manifest).await?;
+    let mut figures = BTreeMap::from([("seconds until Ready".to_owned(), began.elapsed().as_secs_f64())]);
     cluster.journal.retire();
     sleep(IDLE).await;
     let mut first = Vec::new();
@@ -63,20 +66,19 @@ async fn measure(bench: &Bench, revision: i32) -> anyhow::Result<BTreeMap<String
         }
     }
     sleep(IDLE).await;
-    let mut millicores = BTreeMap::<String, f64>::new();
     for (before, began, name, id) in first {
         let rate = (used(bench, &id).await? - before) / began.elapsed().as_secs_f64();
         for key in [name, "all containers".to_owned()] {
-            *millicores.entry(key).or_default() += rate;
+            *figures.entry(key).or_default() += rate;
         }
     }
-    Ok(millicores)
+    Ok(figures)
 }
 
 async fn used(bench: &Bench, container: &str) -> anyhow::Result<f64> {
     let mut shell = Command::new("sh");
     shell.args(["-c", USED, container]);
     let milliseconds: f64 = bench.node.exec(&shell).await?.trim().parse()?;
-    ensure!(milliseconds > 0.0, "container {container} has ended");
+    ensure!(milliseconds >= 0.0, "container {container} has ended");
     Ok(milliseconds)
 }

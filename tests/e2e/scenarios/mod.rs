@@ -285,6 +285,10 @@ pub const SCENARIOS: &[Scenario] = &[
         "Only data volumes are retained"
     ),
     scenario!(repository::backups_move_to_a_bucket, "Backups move from a volume to a bucket"),
+    scenario!(
+        repository::backups_move_to_a_server_and_another_class,
+        "A stored cluster gets a server for its backups"
+    ),
     scenario!(copies::a_slow_restore_shows_its_progress, "The Job of a restore is slow"),
     scenario!(copies::copies_are_compared, "The speed of copies, and that of plain pgBackRest"),
     scenario!(
@@ -351,7 +355,6 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(readers::a_reader_follows_each_primary, "A shard with a reader fails over"),
     soak!(speed::revisions_are_compared, "The speed of two revisions"),
     soak!(parameters::reloads_and_rollouts_are_compared, "The time until a value is in effect"),
-    soak!(idle_cost::idle_clusters_are_compared, "The CPU time of idle clusters"),
     scenario!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
     scenario!(internal_tls::a_cluster_works_with_internal_tls, "TLS between the components"),
     scenario!(network_policies::other_namespaces_reach_only_gateways, "Pods of other namespaces connect"),
@@ -361,6 +364,8 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(online::the_status_was_always_correct, "Errors of the status"),
     scenario!(certificates::a_pair_outlives_its_certificate, "The certificate of two instances expires")
         .on(NodeOptions::default),
+    soak!(idle_cost::idle_clusters_are_compared, "The start and the CPU time of idle clusters")
+        .on(nodes::with_default_images),
     scenario!(nodes::the_node_of_the_primary_dies, "A node dies, and all are drained").on(nodes::workers),
     scenario!(nodes::the_pause_is_measured, "The pause after a node's death").on(nodes::workers),
     soak!(nodes::three_cells_survive_each_fault, "Nodes fail under the manifest for production")
@@ -374,7 +379,9 @@ pub const SCENARIOS: &[Scenario] = &[
         "The only orchestrator dies with the primary"
     )
     .on(nodes::workers),
-    scenario!(nodes::the_quick_start_depends_on_its_node, "The node of the quick start is drained and dies")
+    scenario!(nodes::the_quick_start_survives_each_node, "Each node of the quick start dies, and is drained")
+        .on(nodes::workers),
+    scenario!(nodes::instances_on_one_node_depend_on_it, "The node of all instances is drained and dies")
         .on(nodes::workers),
     scenario!(nodes::assigned_user_ids_work, "The platform assigns the user ids")
         .on(nodes::with_official_image),

@@ -4,6 +4,7 @@ mod assigned_ids;
 mod faults;
 mod layouts;
 mod pause;
+mod quick_start;
 mod table;
 mod warned;
 mod watches;
@@ -17,11 +18,12 @@ use rand::{Rng, SeedableRng};
 use testbed::NodeFault;
 
 pub use assigned_ids::assigned_user_ids_work;
-pub use layouts::{with_official_image, workers};
+pub use layouts::{long_form, short_form, with_default_images, with_official_image, workers};
 pub use pause::the_pause_is_measured;
+pub use quick_start::the_quick_start_survives_each_node;
 pub use warned::{
-    a_cell_with_most_voters_stops_writes, the_only_orchestrator_dies_with_the_primary,
-    the_quick_start_depends_on_its_node,
+    a_cell_with_most_voters_stops_writes, instances_on_one_node_depend_on_it,
+    the_only_orchestrator_dies_with_the_primary,
 };
 
 use crate::bench::{Bench, operator_is_scaled};

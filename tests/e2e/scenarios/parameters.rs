@@ -132,7 +132,9 @@ pub async fn reloads_and_rollouts_are_compared(bench: &mut Bench) -> anyhow::Res
     let mut clusters = Vec::new();
     for (namespace, revision) in [(handover::NAMESPACE, REVISION_7), (rollout::NAMESPACE, NEWEST)] {
         let mut manifest = two_cells().within(namespace);
-        let settings = format!("  workloadRevision: {revision}\n  databases:\n    postgresql: {{parameters: {{work_mem: 10MB}}}}\n");
+        let settings = format!(
+            "  workloadRevision: {revision}\n  databases:\n    postgresql: {{parameters: {{work_mem: 10MB}}}}\n"
+        );
         manifest.text = manifest.text.replacen("  databases:\n", &settings, 1);
         clusters.push((Cluster::online(&bench.node, &bench.report, manifest).await?, Vec::new()));
     }

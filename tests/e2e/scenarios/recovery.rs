@@ -365,7 +365,12 @@ fn has_ended(pod: Option<&Pod>) -> bool {
 fn restoring_pod(shard: &MultiShard, target: Option<Timestamp>) -> anyhow::Result<Pod> {
     let target = target.map(|time| json!({"time": format!("{time:.6}")}));
     let from: RestoreFrom = serde_json::from_value(json!({"target": target}))?;
-    let manifests = restore::restore(shard, &from, &Repository::of(&shard.spec));
+    let manifests = restore::restore(
+        shard,
+        &from,
+        &Repository::of(&shard.spec),
+        &multigres_operator::build::Environment::default(),
+    );
     let job = manifests.into_iter().find(|manifest| manifest.resource.kind == "Job").context("no Job")?;
     let job: Job = serde_json::from_value(job.body)?;
     let mut spec = job.spec.and_then(|spec| spec.template.spec).context("the Job has no pod")?;

@@ -12,15 +12,16 @@ use multigres_crds::v1alpha1::MultiShard;
 use testbed::{Node, Plugin};
 use tokio::time::timeout;
 
-use super::backups::{backed_up, full_backup};
+use super::backups::{backed_up, full_backup, set_backup, until_only_backup};
 use super::failover::primary;
 use super::new_bucket::new_database;
 use super::plugin::run;
 use super::restore::{archive, bucket, delete, has_words, manifest, read, without_drills};
+use super::rollout::all_are_replaced;
 use super::volumes::lose_volume;
-use crate::bench::{Bench, OPERATOR, STAYS};
+use crate::bench::{Bench, OPERATOR, SHARED_BACKUPS, STAYS, in_databases};
 use crate::buckets::{files, serve_buckets};
-use crate::cluster::{Cluster, Manifest, PATIENCE, Seen, create_namespace};
+use crate::cluster::{Cluster, Manifest, PATIENCE, Seen, create_namespace, patiently};
 use crate::episode::Episode;
 use crate::throttle::Throttle;
 
@@ -144,6 +145,58 @@ pub async fn backups_move_to_a_bucket(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await
 }
 
+/// The server first gets the volume that the instances have shared, with its backups. The next volume grows by itself.
+pub async fn backups_move_to_a_server_and_another_class(bench: &mut Bench) -> anyhow::Result<()> {
+    const SERVED: &str = "    backupServer: true\n";
+    const FILLS: &str = "create table filler as select sha512(i::text::bytea), sha512(('-' || i)::bytea) from generate_series(1, 300000) i";
+    let mut cluster = alone(bench, on_a_volume("served")).await?;
+    let first = backed_up(&cluster).await?.backups().recoverable;
+    let episode = Episode::begin(&cluster, "backups get a server");
+    let before = cluster.see().await?;
+    cluster.change(&[(SHARED_BACKUPS, SERVED)]).await?;
+    all_are_replaced(&cluster, &before).await?;
+    episode.end(&cluster).await?;
+    ensure!(
+        backed_up(&cluster).await?.backups().recoverable[0].from == first[0].from,
+        "earlier times are lost"
+    );
+    set_backup(&mut cluster, "retention: {full: 1}").await?;
+    let part = full_backup(&cluster, "through-the-server").await?;
+    until_only_backup(&cluster, &part).await?;
+
+    let claim = "{storageClassName: limited, growUpTo: 1Gi, resources: {requests: {storage: 64Mi}}}";
+    let episode = Episode::begin(&cluster, "backups move to another class");
+    set_backup(&mut cluster, &format!("filesystem: {{name: other, volumeClaimTemplate: {claim}}}")).await?;
+    let has_moved = |seen: &Seen| {
+        let claim = seen.shard_status().repository.and_then(|it| it.claim);
+        claim.is_some_and(|it| {
+            seen.shard().is_some_and(|shard| {
+                shard.spec.backup.volume_name().is_some() && it.name == shard.spec.backup_claim()
+            })
+        })
+    };
+    let seen = cluster.within(2 * PATIENCE, "status.repository names the volume", has_moved).await?;
+    episode.end(&cluster).await?;
+    let spec = &seen.shard().context("there is a shard")?.spec;
+    let objects = cluster.kubectl(&["get", "pvc,deployments", "-o", "name"]).await?;
+    ensure!(
+        objects.contains(&spec.names().backup()) && objects.matches("-repository").count() == 1,
+        "{objects}"
+    );
+    cluster.local_sql(&primary(&cluster).await?, FILLS).await?;
+    patiently(|| async {
+        let size = cluster
+            .kubectl(&["get", "pvc", &spec.backup_claim(), "-o", "jsonpath={.status.capacity.storage}"])
+            .await?;
+        ensure!(size != "64Mi", "the backup volume does not grow");
+        Ok(())
+    })
+    .await?;
+    all_rows_are_restored(&bench.node, &cluster).await?;
+    drop(cluster);
+    bench.discard_cluster().await
+}
+
 async fn move_backups(cluster: &mut Cluster) -> anyhow::Result<()> {
     let (good, bad) = ("bucket: backups", "bucket: absent");
     let location = format!("{STAYS}\n        backup: {{{}}}", bucket("s3-keys").replace(good, bad));
@@ -251,5 +304,6 @@ pub fn on_a_volume(name: &'static str) -> Manifest {
     let mut manifest = in_a_bucket(name);
     let location = manifest.text.find("backup:\n").unwrap()..manifest.text.find(STAYS).unwrap();
     manifest.text.replace_range(location, "");
+    manifest.text = in_databases(&manifest.text, SHARED_BACKUPS);
     manifest
 }

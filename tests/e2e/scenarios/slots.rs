@@ -13,7 +13,7 @@ use super::elections::random_faults;
 use super::failover::primary;
 use super::handover::NAMESPACE;
 use super::rollout::rolled_out;
-use crate::bench::{Bench, STAYS, delete_namespace, two_cells};
+use crate::bench::{Bench, SHARED_BACKUPS, STAYS, delete_namespace, two_cells};
 use crate::cluster::{Cluster, Seen, patiently};
 use crate::connection::Connection;
 use crate::journal::column;
@@ -25,12 +25,16 @@ const CONSUME: &str = r#"touch /tmp/changes; while sleep 1; do
     pg_recvlogical --dbname="$URI&connect_timeout=2&keepalives_idle=2&keepalives_interval=1&keepalives_count=2&tcp_user_timeout=5000" \
         --slot=changes --start --no-loop --status-interval=1 --fsync-interval=1 --file=/tmp/changes
 done"#;
-const ROWS: &str = r"sed -n 's/^table public.journal: INSERT: number[^:]*:\([0-9][0-9]*\).*/\1/p' /tmp/changes";
+const ROWS: &str =
+    r"sed -n 's/^table public.journal: INSERT: number[^:]*:\([0-9][0-9]*\).*/\1/p' /tmp/changes";
 
 pub async fn a_consumer_follows_the_primary(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
     let mut manifest = two_cells().within(NAMESPACE);
-    manifest.text = manifest.text.replace(STAYS, &format!("{STAYS}\n        slotFailover: true"));
+    manifest.text = manifest
+        .text
+        .replace(STAYS, &format!("{STAYS}\n        slotFailover: true"))
+        .replace(SHARED_BACKUPS, "");
     let mut cluster = Cluster::online(&bench.node, &bench.report, manifest).await?;
     cluster.local_sql(&primary(&cluster).await?, SLOT).await?;
     let first = cluster.journal.acknowledged() + 2;
@@ -41,8 +45,11 @@ pub async fn a_consumer_follows_the_primary(bench: &mut Bench) -> anyhow::Result
     let cell = |seen: &Seen| seen.shard_status().primary_cell;
     rolled_out(&mut cluster, "a rollout beside a consumer", &[("cpu: 20m", "cpu: 25m")]).await?;
     has_all_rows(&cluster, first).await?;
-    let other =
-        if cell(&cluster.settled().await?).as_deref() == Some("us-east-1") { "us-west-2" } else { "us-east-1" };
+    let other = if cell(&cluster.settled().await?).as_deref() == Some("us-east-1") {
+        "us-west-2"
+    } else {
+        "us-east-1"
+    };
     let preference = format!("primaryPreference: {{cells: [{other}], afterSeconds: 1}}");
     cluster.change(&[(STAYS, &preference)]).await?;
     cluster.until("the primary is in its cell", |seen| cell(seen).as_deref() == Some(other)).await?;
@@ -96,7 +103,15 @@ async fn has_all_rows(cluster: &Cluster, first: i64) -> anyhow::Result<()> {
         column(&session, &query).await?.iter().map(|row| row.parse()).collect::<Result<_, _>>()?;
     let got: Vec<i64> = consumed.into_iter().filter(|row| (first..=last).contains(row)).collect();
     let distinct: BTreeSet<i64> = got.iter().copied().collect();
-    ensure!(distinct == table, "they differ in {:?}", distinct.symmetric_difference(&table).collect::<Vec<_>>());
-    cluster.report.note(&format!("the consumer has all {} rows, {} twice", table.len(), got.len() - table.len()));
+    ensure!(
+        distinct == table,
+        "they differ in {:?}",
+        distinct.symmetric_difference(&table).collect::<Vec<_>>()
+    );
+    cluster.report.note(&format!(
+        "the consumer has all {} rows, {} twice",
+        table.len(),
+        got.len() - table.len()
+    ));
     Ok(())
 }

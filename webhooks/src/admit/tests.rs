@@ -68,7 +68,7 @@ fn the_sample_gets_defaults_and_is_admitted() {
     let create = request(CLUSTER, None, Some(&sample()));
     let response = respond(Mutate, &create);
     assert_eq!(response["allowed"], true);
-    assert_eq!(response["auditAnnotations"], json!({"decided-by": "defaulting", "defaulted-fields": "13"}));
+    assert_eq!(response["auditAnnotations"], json!({"decided-by": "defaulting", "defaulted-fields": "14"}));
     let mut stored = sample();
     json_patch::patch(&mut stored, &serde_json::from_value::<json_patch::Patch>(patch(&response)).unwrap())
         .unwrap();
@@ -204,7 +204,7 @@ fn errors_name_the_field_that_cannot_be_decoded() {
     for (pointer, value, field) in [
         ("/object", json!(5), "request.object"),
         ("/object", json!([]), "request.object"),
-        ("/object/spec", json!([]), "spec"),
+        ("/object/spec", json!([5]), "spec"),
         ("/object/metadata/labels", json!(7), "metadata.labels"),
     ] {
         for (kind, object) in [(CLUSTER, sample()), (CELL, standalone())] {

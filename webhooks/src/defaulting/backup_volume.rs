@@ -47,7 +47,9 @@ fn largest_volume(database: Json<'_>) -> Option<Nanos> {
     let full =
         list(database.field("tableGroups")).flat_map(|group| list(group.at(&["shardTemplate", "pools"])));
     let storage = ["dataVolumeClaimTemplate", "resources", "requests", "storage"];
-    short.flatten().chain(full).filter_map(|pool| pool.at(&storage)?.read::<Quantity>().ok()?.value()).max()
+    let sizes =
+        short.flatten().chain(full).filter_map(|pool| pool.at(&storage)).chain(database.field("storage"));
+    sizes.filter_map(|size| size.read::<Quantity>().ok()?.value()).max()
 }
 
 fn list(value: Option<Json<'_>>) -> impl Iterator<Item = Json<'_>> {

@@ -53,7 +53,8 @@ fn served(spec: Json<'_>) -> impl Iterator<Item = &str> {
 fn groups(spec: Json<'_>) -> impl Iterator<Item = Group<'_>> {
     databases(spec).flat_map(|(database, template)| {
         let list = |field| template.at(&["spec", field]).unwrap_or(Json::NULL).items();
-        let is_short = list("tableGroups").next().is_none() && list("pools").next().is_some();
+        let is_short = list("tableGroups").next().is_none()
+            && (list("pools").next().is_some() || template.at(&["spec", "storage"]).is_some());
         let short = is_short.then_some(Group { database, name: TABLE_GROUP, has_one_shard: true });
         let full = list("tableGroups").filter_map(move |group| {
             // The API server takes 1.0 for an integer.

@@ -78,6 +78,11 @@ impl Schema {
         violations
     }
 
+    /// Drops null fields that must not be null, and converts whole numbers, as the API server does.
+    pub fn normalize(&self, object: &mut Value) {
+        normalize::normalize(&self.root, object);
+    }
+
     /// Null fields that must not be null. Server-side apply does not drop them.
     pub fn nulls(&self, object: &Value) -> Vec<FieldPath> {
         let mut found = Vec::new();

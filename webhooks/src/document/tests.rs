@@ -48,11 +48,7 @@ fn messages_equal_those_of_the_api_server() {
     let cell = |field: &str, value: Value| edit(CELLS, &format!("/0{field}"), value);
     let gateway = |value: Value| cell("/spec", json!({"multiGateway": value}));
     for (edit, expected) in [
-        (
-            edit("/spec/globalTopoServer", "/rootPath", json!(null)),
-            "FieldValueRequired spec.globalTopoServer.rootPath: Required value",
-        ),
-        (edit("/spec", "/cells", json!(null)), "FieldValueRequired spec.cells: Required value"),
+        (cell("/name", json!(null)), "FieldValueRequired spec.cells.templates[0].name: Required value"),
         (
             gateway(json!({"replicas": "2"})),
             "FieldValueTypeInvalid spec.cells.templates[0].spec.multiGateway.replicas: Invalid value: \"string\": \
@@ -268,8 +264,8 @@ fn old_violations_are_kept() {
         // A missing field is accepted while its parent is unchanged.
         (vec![cell(0, "/name", json!(null))], vec![edit("/spec", "/paused", json!(true))], 0, 1),
         (
-            vec![edit("/spec", "/globalTopoServer", json!({"managed": true}))],
-            vec![edit("/spec/globalTopoServer", "/managed", json!(false))],
+            vec![edit("/spec", "/backup", json!({"s3": {"bucket": "a"}}))],
+            vec![edit("/spec/backup/s3", "/bucket", json!("b"))],
             1,
             0,
         ),

@@ -7,7 +7,7 @@ use multigres_crds::defaults;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{
     CellEtcd, Origin, PoolSource, TableGroupSource, cell_etcds, configured_backup_location,
-    default_backup_volume, default_database, is_single, section_is_managed, table_groups,
+    default_backup_volume, default_database, has_backup_server, is_single, section_is_managed, table_groups,
     unshared_backup_volume,
 };
 use multigres_crds::v1alpha1::{
@@ -95,7 +95,7 @@ impl<'a> View<'a> {
         self.default_backup_volume.get_or_init(|| default_backup_volume(self.spec()))
     }
 
-    /// The same for those with a single instance.
+    /// The same for those in which only one pod mounts it.
     pub(crate) fn unshared_backup_volume(&self) -> &VolumeClaimTemplate {
         self.unshared_backup_volume.get_or_init(|| unshared_backup_volume(self.spec()))
     }
@@ -107,7 +107,9 @@ impl<'a> View<'a> {
     ) -> Option<&'v VolumeClaimTemplate> {
         match configured_backup_location(self.spec(), database) {
             Some(location) => Some(&location.filesystem.as_ref()?.volume_claim_template),
-            None if is_single(database) => Some(self.unshared_backup_volume()),
+            None if is_single(database) || has_backup_server(self.spec(), database) => {
+                Some(self.unshared_backup_volume())
+            }
             None => Some(self.default_backup_volume()),
         }
     }

@@ -1,5 +1,6 @@
 //! Warnings about databases that get no primary, or that a single failure interrupts.
 
+use multigres_crds::defaults;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{
     MAX_WAL_SENDERS, TableGroupSource, is_single, section_is_managed, topology_is_managed,
@@ -138,7 +139,10 @@ rule!(
 );
 
 fn single_cell(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    if let [cell] = cx.new.spec().cells.templates.as_slice() {
+    // The instances of the default cell spread over all nodes.
+    if let [cell] = cx.new.spec().cells.templates.as_slice()
+        && (cell.name != defaults::CELL || cell.spec.placement.is_some())
+    {
         report.warn(format!("only one cell: the cluster fails with cell {}", quote(&cell.name)));
     }
 }

@@ -2,7 +2,7 @@
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::quantity::{Nanos, Quantity};
-use multigres_crds::resolve::{backup_setting, configured_backup_location, is_single};
+use multigres_crds::resolve::{backup_setting, configured_backup_location, has_backup_server, is_single};
 use multigres_crds::schedule::{self, Schedule};
 use multigres_crds::v1alpha1::{
     BackupCompression, BackupRetention, BackupSchedule, BackupType, VolumeClaimTemplate,
@@ -64,8 +64,8 @@ pub fn gibibytes(size: Nanos) -> String {
 }
 
 rule!(
-    /// Without a location for backups, every shard with standbys needs a shared volume of the default StorageClass. A backup volume
-    /// needs room for the backups that are kept.
+    /// Without a location for backups, each shard gets a volume of the default StorageClass, which its instances share unless it has a
+    /// server. A backup volume needs room for the backups that are kept.
     W11 = cluster: backup_volumes
 );
 
@@ -74,12 +74,14 @@ fn backup_volumes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     if !manages_databases(view) {
         return;
     }
-    if view
-        .databases
-        .iter()
-        .any(|database| has_default(view, database) && !is_single(&database.template.spec))
-        && let Some(Quantity(size)) =
-            storage(view.default_backup_volume()).filter(|size| size.value().is_some())
+    let is_served = |database: &Database<'_>| has_backup_server(view.spec(), &database.template.spec);
+    if view.databases.iter().any(is_served) {
+        report.warn("backups are on one volume: its loss costs all earlier times, but no data of the instances; use backup.s3");
+    }
+    if view.databases.iter().any(|database| {
+        has_default(view, database) && !is_single(&database.template.spec) && !is_served(database)
+    }) && let Some(Quantity(size)) =
+        storage(view.default_backup_volume()).filter(|size| size.value().is_some())
     {
         report.warn(format!(
             "no spec.backup: each shard needs a {size} ReadWriteMany volume of the default StorageClass"

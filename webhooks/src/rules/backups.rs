@@ -1,6 +1,7 @@
 //! Rules for the location of backups.
 
 mod bucket;
+pub(crate) mod server;
 
 use std::collections::BTreeSet;
 
@@ -122,7 +123,7 @@ fn check_move(
     can_move: bool,
     report: &mut Reporter<'_>,
 ) -> Option<String> {
-    let (new, old) = (Location(new.s3.as_ref()), Location(old.s3.as_ref()));
+    let (new, old) = (Location(new), Location(old));
     if new == old {
         return None;
     }
@@ -146,17 +147,25 @@ fn tell_steps(databases: &str, target: &str, report: &mut Reporter<'_>) {
 }
 
 /// The location of backups: a bucket, or else a volume.
-struct Location<'a>(Option<&'a S3Backup>);
+struct Location<'a>(&'a Backup);
 
 impl PartialEq for Location<'_> {
     fn eq(&self, other: &Self) -> bool {
-        self.0.zip(other.0).map_or(self.0 == other.0, |(one, other)| one.is_same_place(other))
+        match (&self.0.s3, &other.0.s3) {
+            (Some(one), Some(other)) => one.is_same_place(other),
+            (None, None) => self.0.volume_name() == other.0.volume_name(),
+            _ => false,
+        }
     }
 }
 
 impl std::fmt::Display for Location<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Some(s3) = self.0 else { return f.write_str("a volume") };
+        let Some(s3) = &self.0.s3 else {
+            return f.write_str(
+                &self.0.volume_name().map_or("a volume".to_owned(), |name| format!("volume {}", quote(name))),
+            );
+        };
         let parts: Vec<&str> = [Some(&*s3.bucket), s3.key_prefix.as_deref()].into_iter().flatten().collect();
         write!(f, "{} in {}", quote(&parts.join("/")), quote(s3.endpoint.as_ref().unwrap_or(&s3.region)))
     }

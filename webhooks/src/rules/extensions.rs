@@ -1,5 +1,6 @@
 //! Warns about extensions that will not be as the spec says. Their database serves nevertheless.
 
+use multigres_crds::resolve::written_parameter;
 use multigres_crds::v1alpha1::{DatabaseTemplate, Extension};
 
 use crate::engine::findings::Reporter;
@@ -19,7 +20,7 @@ const INCLUDED: &str = "\
     uuid-ossp xml2";
 /// Extensions that work only if the library of the same name is preloaded.
 const NEED_PRELOADING: &str = "citus pg_cron pg_squeeze pg_stat_kcache pg_stat_monitor pg_stat_statements \
-    pg_wait_sampling pgaudit pglogical timescaledb";
+    pg_wait_sampling pgaudit pglogical timescaledb vchord vectors";
 
 rule!(
     /// An extension must be in the image, and some need their library preloaded. One that exists gets neither a lower version nor another schema.
@@ -46,6 +47,11 @@ fn doubtful_extensions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                 && !preloaded(cx.new.spec(), spec).contains(&extension.name)
             {
                 warn("is not preloaded; add it to shared_preload_libraries");
+            } else if extension.name == "pg_cron"
+                && written_parameter(cx.new.spec(), spec, "cron.database_name").unwrap_or("postgres")
+                    != further.unwrap_or(name)
+            {
+                warn("can be created only in cron.database_name; set that parameter");
             }
             let old = cx.old.as_ref().filter(|old| old.may_have_data(name));
             let Some(former) = old.and_then(|old| old.spec().database(name)) else { continue };
@@ -73,7 +79,7 @@ fn doubtful_extensions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 fn absence(name: &str, image: PostgresImage<'_>) -> Option<String> {
     let is_included = match name {
         "pgvector" => return Some("is named \"vector\"; use that name, and an image that has it".to_owned()),
-        _ if !image.is_official() => return None,
+        _ if !image.is_plain() => return None,
         "adminpack" | "old_snapshot" => image.major().is_none_or(|major| major < 17),
         "pg_logicalinspect" => image.major().is_none_or(|major| major >= 18),
         _ => INCLUDED.split(' ').any(|known| known == name),

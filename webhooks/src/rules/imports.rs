@@ -10,10 +10,12 @@ use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
-use crate::engine::view::View;
+use crate::engine::view::{DATABASES, View};
+use crate::knowledge::lookup::Known;
 use crate::report::{Reason, quote};
 use crate::rules::corrections::may_correct_database;
 use crate::rules::requested_backups::{Missing, missing};
+use crate::rules::text::suggestion;
 use crate::rules::volumes::manages_databases;
 
 /// Calls `f` with each database that has `importFrom`, the path of that field, and the template before the update.
@@ -152,6 +154,20 @@ fn source_is_there(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                     quote(database)
                 );
                 report.error(path, Reason::Forbidden, database, message);
+            }
+            return;
+        }
+        if cluster == own && cx.new.knows(&DATABASES) {
+            let names = cx.new.database_names();
+            let meant =
+                suggestion(database, names.iter().map(String::as_str).filter(|it| *it != template.name));
+            let advice = meant.unwrap_or_else(|| "name one of its databases, or set cluster".to_owned());
+            let message = format!("this cluster has no database {}; {advice}", quote(database));
+            // Another rule objects to the removal of a source.
+            let is_standing =
+                matches!(cx.lookup.databases(namespace, own), Known::Yes(all) if all.contains(database));
+            if !is_standing && cx.old.as_ref().is_none_or(|old| old.spec().database(database).is_none()) {
+                report.error(&path.field("database"), Reason::NotFound, database, message);
             }
             return;
         }

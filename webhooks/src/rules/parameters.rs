@@ -59,6 +59,20 @@ const OWNED: [(&str, &str); 24] = [
 const PARTIAL_STATISTICS: [&str; 3] = ["log_executor_stats", "log_parser_stats", "log_planner_stats"];
 const STATEMENT_STATISTICS: [&str; 1] = ["log_statement_stats"];
 
+/// The spellings of the value that such a parameter has in every instance.
+fn spellings_in_effect(name: &str) -> &'static [&'static str] {
+    match name {
+        "archive_mode" | "full_page_writes" | "hot_standby" | "synchronous_commit" => {
+            &["on", "true", "yes", "1"]
+        }
+        "default_transaction_read_only" => &["off", "false", "no", "0"],
+        "password_encryption" => &["scram-sha-256"],
+        "port" => &["5432"],
+        "wal_level" => &["logical"],
+        _ => &[],
+    }
+}
+
 /// The program that sets a parameter. None if users may set it.
 fn owner(name: &str) -> Option<&'static str> {
     let is_it =
@@ -164,13 +178,15 @@ fn conflict(written: &Written<'_>) -> Option<String> {
 }
 
 rule!(
-    /// Replication, backups, connections and files belong to Multigres, which sets their parameters itself.
+    /// Replication, backups, connections and files belong to Multigres, which sets their parameters itself. Only a value that is in effect anyway, such as `wal_level: logical`, may be written.
     P03 = cluster: not_owned, child: not_owned_of_shard
 );
 checks!(not_owned, not_owned_of_shard = check_owner);
 
 fn check_owner(path: &Path<'_>, written: &Written<'_>, report: &mut Reporter<'_>) {
-    if let Some(owner) = owner(&written.name) {
+    let is_in_effect =
+        spellings_in_effect(&written.name).iter().any(|value| written.value.eq_ignore_ascii_case(value));
+    if let Some(owner) = owner(&written.name).filter(|_| !is_in_effect) {
         report.error(path, Reason::Forbidden, written.spelling, format!("is set by {owner}; remove it"));
     }
 }

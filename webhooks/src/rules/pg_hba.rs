@@ -1,20 +1,24 @@
 //! Rules for the user's entries of `pg_hba.conf`.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use multigres_crds::range::Range;
+use multigres_crds::resolve::connection;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
-    DatabaseRole, DatabaseTemplate, HbaMethod, HbaRule, HbaType, RoleAccess, RoleAttribute,
+    Connection, DatabaseRole, DatabaseTemplate, HbaMethod, HbaRule, HbaType, MultigresClusterSpec,
+    RoleAccess, RoleAttribute,
 };
 
 use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
-use crate::report::{Reason, quote};
+use crate::report::{Reason, and_more, quote};
 use crate::rules::further_databases::OLD_REVISION;
 use crate::rules::memberships::has_own_owners;
+use crate::rules::ways::has_gateways;
 use crate::syntax::{MAX_NAME, is_name};
 
 /// Words of `pg_hba.conf` that would be mere names here.
@@ -95,7 +99,7 @@ fn check(list: &Path<'_>, rules: &[HbaRule], revision: Option<i32>, report: &mut
 }
 
 rule!(
-    /// Roles get the access that the spec suggests. `pgHba` names listed roles and databases, admits some role, and covers gateways, where only the type `local` applies. With `ownersActAs: Group`, all owners have `bypassrls` if one has it.
+    /// Roles get the access that the spec suggests. `pgHba` names listed roles and databases, admits each role on the way of its Secret, rejects somebody, and covers gateways, where only the type `local` applies. With `ownersActAs: Group`, all owners have `bypassrls` if one has it.
     L08 = cluster: unintended_access
 );
 
@@ -105,7 +109,11 @@ fn unintended_access(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             return;
         }
         let template = database.template;
-        let of_rules = [unlisted_name(template), open_gateway(template), lockout(template)];
+        let of_rules = [
+            unlisted_name(template).or_else(|| without_reject(template)),
+            open_gateway(template).filter(|_| has_gateways(cx.new.spec(), &template.spec)),
+            lockout(cx.new.spec(), template),
+        ];
         let of_owners = databases(template)
             .filter(|_| !has_own_owners(cx.new.spec()))
             .map(|(_, roles)| shared_bypass(roles));
@@ -146,29 +154,61 @@ fn open_gateway(template: &DatabaseTemplate) -> Option<String> {
     Some(format!("role {} gets around pgHba at a gateway; add a rule with type: local", quote(&role.name)))
 }
 
-fn lockout(template: &DatabaseTemplate) -> Option<String> {
-    let is_locked = template.spec.all_roles().next().is_some()
-        && databases(template)
-            .all(|(name, roles)| roles.iter().all(|role| is_rejected(template, name, &role.name)));
-    is_locked
-        .then(|| format!("pgHba rejects all roles of {} everywhere; admit some first", quote(&template.name)))
+/// The roles that the rules reject on the way of their Secrets.
+fn lockout(cluster: &MultigresClusterSpec, template: &DatabaseTemplate) -> Option<String> {
+    let mut locked = BTreeSet::new();
+    for (database, roles) in databases(template) {
+        for role in roles {
+            let Some(first) = template.spec.all_roles().find(|it| it.name == role.name && it.can_log_in())
+            else {
+                continue;
+            };
+            let is_direct = database != template.name
+                || first.connection.or(connection(cluster, &template.spec)) == Some(Connection::Direct);
+            let types: &[HbaType] =
+                if is_direct { &[HbaType::Host, HbaType::HostSsl] } else { &[HbaType::Local] };
+            if is_rejected(template, types, database, &role.name) {
+                locked.insert((&role.name, database, is_direct));
+            }
+        }
+    }
+    let (role, database, is_direct) = locked.first()?;
+    Some(format!(
+        "pgHba rejects role {}{} in {}; admit it with type: {} above the reject",
+        quote(role),
+        and_more(locked.len() - 1),
+        quote(database),
+        if *is_direct { "host" } else { "local" }
+    ))
 }
 
-/// True if the rules leave a role no way into its database. Gateways serve only the main one.
-fn is_rejected(template: &DatabaseTemplate, database: &str, role: &str) -> bool {
-    let rejects = |types: &[HbaType], everywhere: &str| {
-        let decisive = template.spec.pg_hba.iter().find(|rule| {
-            types.contains(&rule.type_)
-                && applies(rule, database, role)
-                && (rule.method == HbaMethod::Password
-                    || rule.address.as_deref().is_none_or(|range| range == everywhere))
-        });
-        decisive.is_some_and(|rule| rule.method == HbaMethod::Reject)
+/// True if the rules of some types admit a role from no address.
+fn is_rejected(template: &DatabaseTemplate, types: &[HbaType], database: &str, role: &str) -> bool {
+    let rules = || {
+        template
+            .spec
+            .pg_hba
+            .iter()
+            .filter(|rule| types.contains(&rule.type_) && applies(rule, database, role))
     };
-    ["0.0.0.0/0", "::/0"].into_iter().all(|everywhere| {
-        rejects(&[HbaType::Host, HbaType::HostSsl], everywhere)
-            && rejects(&[HbaType::Host, HbaType::HostNoSsl], everywhere)
-            && (database != template.name || rejects(&[HbaType::Local], everywhere))
+    let rejects = |everywhere: &str| {
+        let is_decisive = |rule: &&HbaRule| {
+            rule.method == HbaMethod::Password
+                || rule.address.as_deref().is_none_or(|range| range == everywhere)
+        };
+        rules().find(is_decisive).is_some_and(|rule| rule.method == HbaMethod::Reject)
+    };
+    // Most pods have only an address of IPv4.
+    let admits_ipv6 = |rule: &HbaRule| {
+        rule.method == HbaMethod::Password && rule.address.as_deref().is_some_and(|range| range.contains(':'))
+    };
+    rejects("0.0.0.0/0") && (rejects("::/0") || !rules().any(admits_ipv6))
+}
+
+fn without_reject(template: &DatabaseTemplate) -> Option<String> {
+    let rules = &template.spec.pg_hba;
+    (!rules.is_empty() && rules.iter().all(|rule| rule.method == HbaMethod::Password)).then(|| {
+        format!("pgHba of {} restricts nobody; end it with a rule with method: reject", quote(&template.name))
     })
 }
 
@@ -238,13 +278,22 @@ mod tests {
             let both = json!([web, {"name": "a", "access": access, "attributes": ["bypassrls"]}]);
             vec![edit(SHORT, "/spec/roles", both)]
         };
-        let locked = "pgHba rejects all roles of \"short\" everywhere; admit some first";
+        let locked = |type_: &str| {
+            format!("pgHba rejects role \"web\" in \"short\"; admit it with type: {type_} above the reject")
+        };
+        let direct = |list| [rules(list), vec![edit(SHORT, "/spec/connection", json!("Direct"))]].concat();
         create(
             "L08",
             &[
-                (rules(json!([admit("web", "short"), host, local])), &[]),
-                (rules(json!([host, local, admit("web", "short")])), &[locked]),
-                (rules(json!([{"type": "host", "address": "10.0.0.0/8", "method": "reject"}, local])), &[]),
+                (direct(json!([admit("web", "short"), host, local])), &[]),
+                (direct(json!([host, local, admit("web", "short")])), &[&locked("host")]),
+                (direct(json!([admit("web", "postgres"), host, local])), &[&locked("host")]),
+                (rules(json!([admit("web", "short"), host, local])), &[&locked("local")]),
+                (
+                    rules(json!([admit("web", "short")])),
+                    &["pgHba of \"short\" restricts nobody; end it with a rule with method: reject"],
+                ),
+                (direct(json!([{"type": "host", "address": "10.0.0.0/8", "method": "reject"}, local])), &[]),
                 (
                     rules(json!([host])),
                     &["role \"web\" gets around pgHba at a gateway; add a rule with type: local"],

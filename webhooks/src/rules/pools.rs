@@ -47,7 +47,7 @@ fn pool_names_differ(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// A database uses exactly one form, `pools` or `tableGroups`, and its shards have pools.
+    /// A database uses exactly one form, `storage`, `pools` or `tableGroups`, and its shards have pools.
     C08 = cluster: one_form
 );
 
@@ -56,6 +56,11 @@ fn one_form(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let spec = &database.template.spec;
         let path = path.field("spec");
         let (short, full) = (path.field("pools"), path.field("tableGroups"));
+        let written = [("instances", spec.instances.is_some()), ("storage", spec.storage.is_some())];
+        for (field, _) in written.into_iter().filter(|(_, is_written)| *is_written) {
+            let message = "the database has pools too; remove this field, and write its value into them";
+            report.error(&path.field(field), Reason::Forbidden, "", message);
+        }
         match (spec.pools.is_empty(), spec.table_groups.is_empty()) {
             (false, false) => {
                 let message = "pools is set too; keep pools for a single shard, or tableGroups for more";
@@ -63,7 +68,7 @@ fn one_form(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             }
             (true, true) if cx.new.knows(&full) => {
                 let message =
-                    "the database has no pools; use pools for a single shard, or tableGroups for more";
+                    "the database has no pools; set storage, or use pools for a single shard, or tableGroups for more";
                 report.error(&short, Reason::Required, "", message);
             }
             _ => {}
@@ -95,7 +100,10 @@ fn cells_of_pools(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             return;
         }
         let name = quote(cell);
-        if managed {
+        if cell.is_empty() {
+            let message = "the cluster does not have exactly one cell; write pools, each with its cell";
+            report.error(&path.field("cell"), Reason::Required, cell, message);
+        } else if managed {
             let hint = suggestion(cell, cells.iter().copied()).unwrap_or_else(|| {
                 format!("add it to spec.cells.templates, or use {}", alternatives(cells.iter().copied()))
             });

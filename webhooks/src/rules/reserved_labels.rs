@@ -9,14 +9,16 @@ use crate::engine::rule::rule;
 use crate::report::{Reason, quote};
 
 /// Prefixes of keys by which the operator, kubectl and GitOps tools identify objects.
-const RESERVED: [&str; 3] = ["multigres.com", "kubectl.kubernetes.io", "app.kubernetes.io"];
+const RESERVED: [&str; 2] = ["multigres.com", "kubectl.kubernetes.io"];
+/// The label by which Argo CD may take an object for its own, and prune it.
+const INSTANCE: &str = "app.kubernetes.io/instance";
 /// Prefix of the labels by which Jobs find their pods.
 const OF_JOBS: &str = "batch.kubernetes.io";
 /// Older labels with the same meaning.
 const OF_JOBS_WITHOUT_PREFIX: [&str; 2] = ["job-name", "controller-uid"];
 
 rule!(
-    /// Labels and annotations of created objects do not use the keys by which the operator and other tools find objects.
+    /// Labels and annotations of created objects do not use the keys by which the operator and other tools find objects. The usual labels under `app.kubernetes.io/` are accepted, but those that the operator sets keep its values.
     C22 = {
         labels: reserved_labels,
         monitor_labels: own_labels,
@@ -29,6 +31,9 @@ rule!(
 fn reserved_labels(path: &Path<'_>, labels: &StringMap, report: &mut Reporter<'_>) {
     reserved_keys(path, labels, report);
     for key in labels.keys() {
+        if (labels::is_own(key) && !key.starts_with(labels::PREFIX)) || key == INSTANCE {
+            report.warn_once(&path.key(key), overridden(key));
+        }
         let prefix = key.split_once('/').map(|(prefix, _)| prefix);
         if prefix == Some(OF_JOBS) || OF_JOBS_WITHOUT_PREFIX.contains(&key.as_str()) {
             let message = format!("{} is reserved for Jobs; choose another key", quote(key));
@@ -58,6 +63,16 @@ fn reserved_keys(path: &Path<'_>, map: &StringMap, report: &mut Reporter<'_>) {
     }
 }
 
+/// Charts put these labels on all objects.
+fn overridden(key: &str) -> String {
+    let effect = if key == INSTANCE {
+        "can make Argo CD prune a Secret, and pods keep theirs"
+    } else {
+        "keeps the operator's value"
+    };
+    format!("{key} {effect}")
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
@@ -84,6 +99,10 @@ mod tests {
                     ],
                 ),
                 (admin("podAnnotations", json!({"job-name": "a"})), &[]),
+                (
+                    admin("podLabels", json!({"app.kubernetes.io/version": "1", "app.kubernetes.io/name": "a"})),
+                    &["app.kubernetes.io/name keeps the operator's value (spec.admin.spec.podLabels[app.kubernetes.io/name])"],
+                ),
                 (monitor(json!({"app.kubernetes.io/instance": "a", "job-name": "b"})), &[]),
                 (
                     monitor(json!({"app.kubernetes.io/name": "a", "multigres.com/cluster": "b"})),
@@ -102,7 +121,6 @@ mod tests {
                         json!({"kubectl.kubernetes.io/restartedAt": "now", "app.kubernetes.io/name": "x"}),
                     ),
                     &[
-                        "Forbidden spec.admin.spec.podAnnotations[app.kubernetes.io/name]",
                         "Forbidden spec.admin.spec.podAnnotations[kubectl.kubernetes.io/restartedAt]",
                     ],
                 ),

@@ -57,11 +57,15 @@ fn can_follow_in_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
         return;
     }
     let is_mixed = spec.pools.iter().any(|pool| pool.slot_failover != (pool.type_ == PoolType::Replica));
-    let mixed = is_mixed.then(|| "slotFailover is for all pools of the type replica; set it there only".to_owned());
+    let mixed =
+        is_mixed.then(|| "slotFailover is for all pools of the type replica; set it there only".to_owned());
     let shard = Shard {
         is_single: spec.durability_policy.is_single(),
         revision: spec.pods.workload_revision,
-        oldest: spec.voting_pools().filter_map(|pool| PostgresImage::named(&pool.postgres.image).major()).min(),
+        oldest: spec
+            .voting_pools()
+            .filter_map(|pool| PostgresImage::named(&pool.postgres.image).major())
+            .min(),
         voters: spec.voting_pools().map(|pool| pool.replicas).fold(0, i32::saturating_add),
         parameters: &spec.parameters,
     };
@@ -78,7 +82,9 @@ fn problem(&Shard { is_single, revision, oldest, voters, parameters }: &Shard<'_
     } else if !Feature::SlotFailover.is_in(revision) {
         Some("slotFailover needs newer pod templates; set workloadRevision to 8".to_owned())
     } else if let Some(major) = oldest.filter(|major| *major < FIRST_MAJOR) {
-        Some(format!("PostgreSQL {major} cannot copy slots; use {FIRST_MAJOR} or later, or remove slotFailover"))
+        Some(format!(
+            "PostgreSQL {major} cannot copy slots; use {FIRST_MAJOR} or later, or remove slotFailover"
+        ))
     } else {
         (slots <= voters).then(|| {
             format!("{voters} voters leave none of {slots} slots to consumers; raise max_replication_slots")
@@ -96,7 +102,11 @@ mod tests {
     #[test]
     fn slots_follow_only_where_they_can() {
         let with = |change| {
-            vec![edit("/spec", "/workloadRevision", json!(8)), edit(FULL, "/spec/slotFailover", json!(true)), change]
+            vec![
+                edit("/spec", "/workloadRevision", json!(8)),
+                edit(FULL, "/spec/slotFailover", json!(true)),
+                change,
+            ]
         };
         let slots = |slots: &str| {
             with(edit(FULL, "/spec/postgresql", json!({"parameters": {"max_replication_slots": slots}})))

@@ -234,7 +234,9 @@ fn unshared_backups(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         // A volume for a single pod is refused by another rule.
         let is_other =
             |mode: &AccessMode| matches!(mode, AccessMode::ReadWriteMany | AccessMode::ReadWriteOncePod);
-        if filesystem.volume_claim_template.access_modes.iter().any(is_other) {
+        if filesystem.server == Some(true)
+            || filesystem.volume_claim_template.access_modes.iter().any(is_other)
+        {
             continue;
         }
         for group in &database.groups {

@@ -21,7 +21,10 @@ rule!(
 );
 
 fn root_path(path: &Path<'_>, root: &str, report: &mut Reporter<'_>) {
-    if let Some(problem) = root_path_problem(root) {
+    if root.is_empty() {
+        let message = "an external etcd needs a root path; use for example \"/multigres/global\"";
+        report.error(path, Reason::Required, root, message);
+    } else if let Some(problem) = root_path_problem(root) {
         report.error(path, Reason::Invalid, root, format!("{} {problem}", quote(root)));
     }
 }

@@ -12,8 +12,8 @@ use multigres_crds::kind::ChildKind;
 use multigres_crds::labels::{self, Component, Labels};
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{
-    Origin, PoolSource, TableGroupSource, default_backup, default_values, section_is_managed,
-    topology_is_managed,
+    Origin, PoolSource, TableGroupSource, backup_location, default_backup, default_values,
+    section_is_managed, topology_is_managed,
 };
 use multigres_crds::v1alpha1::{AccessMode, Backup, ShortPool, StringMap, VolumeClaimTemplate};
 
@@ -38,7 +38,7 @@ const STORAGE: &str = "resources.requests.storage";
 const LIMIT: &str = "growUpTo";
 
 rule!(
-    /// Every volume has an access mode and a size above zero. Its `growUpTo` is no smaller, and etcd has none.
+    /// Every volume has a size above zero, and in a child an access mode. Its `growUpTo` is no smaller, and etcd has none.
     C13 = { claim: check_claim, backup: backup_claim }, cluster: claims_of_cluster, child: claims_of_child
 );
 
@@ -121,9 +121,9 @@ fn claims_of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             continue;
         }
         let message = if inherits {
-            "the pool needs a volume, and this entry has no primary to inherit one from; set accessModes and storage"
+            "the pool needs a volume, and this entry has no primary to inherit one from; set its storage"
         } else {
-            "the pool needs a volume; set accessModes and storage"
+            "the pool needs a volume; set its storage"
         };
         report.error(database.pool_path(pool).field(CLAIM), Reason::Required, "", message);
     }
@@ -261,6 +261,7 @@ enum VolumeIdentity<'v> {
         database: &'v str,
         /// Table group and shard. None for the volumes of all shards.
         shard: Option<(&'v str, &'v str)>,
+        name: Option<&'v str>,
     },
     Pool {
         database: &'v str,
@@ -290,7 +291,7 @@ impl<'v> Volume<'v> {
         match self.identity {
             VolumeIdentity::Pool { .. } if is_single => "restore the database to a new one",
             VolumeIdentity::Pool { .. } => "add a pool with such volumes",
-            VolumeIdentity::Backup { .. } => "move the backups to a bucket",
+            VolumeIdentity::Backup { .. } => "move the backups with another filesystem.name, or to a bucket",
             VolumeIdentity::Etcd { .. } => "keep the former value",
         }
     }
@@ -314,7 +315,7 @@ impl<'v> Volume<'v> {
     fn labels(&self, cluster: &str) -> StringMap {
         let labels = match self.identity {
             VolumeIdentity::Etcd { cell } => Labels::of_etcd(cluster, cell),
-            VolumeIdentity::Backup { database, shard } => {
+            VolumeIdentity::Backup { database, shard, .. } => {
                 let labels = Labels::new(cluster, Component::MultiPooler).with(labels::DATABASE, database);
                 match shard {
                     Some((table_group, shard)) => {
@@ -406,7 +407,8 @@ impl Volumes for View<'_> {
             let template = database.path();
             let path =
                 if own.is_some_and(Backup::has_location) { template.field("spec.backup") } else { BACKUP };
-            let identity = VolumeIdentity::Backup { database: &database.template.name, shard: None };
+            let name = backup_location(spec, &database.template.spec).volume_name();
+            let identity = VolumeIdentity::Backup { database: &database.template.name, shard: None, name };
             if let Some(claim) = self.backup_volume(&database.template.spec) {
                 visit(&|| FieldPath::from(&path.field(BACKUP_CLAIM)), Volume { identity, claim });
             }
@@ -442,7 +444,11 @@ impl Volumes for ChildView<'_> {
                     visit(&|| FieldPath::from(&list.item(index, &pool.name).field(CLAIM)), volume);
                 }
                 let of_shard = Some((shard.table_group.as_str(), shard.shard.as_str()));
-                let identity = VolumeIdentity::Backup { database: &shard.database, shard: of_shard };
+                let identity = VolumeIdentity::Backup {
+                    database: &shard.database,
+                    shard: of_shard,
+                    name: shard.backup.volume_name(),
+                };
                 if let Some(volume) = backup_volume(identity, &shard.backup) {
                     visit(&|| FieldPath::from(&BACKUP.field(BACKUP_CLAIM)), volume);
                 }

@@ -91,9 +91,7 @@ fn is_restored_from(shard: &MultiShard, source: &MultiShard) -> bool {
             // Namespaces may have different names for one endpoint.
             read.bucket == written.bucket && read.shard_prefix(&names) == theirs.backup_prefix(written)
         }),
-        Some(RestoreRepository { claim: Some(claim), .. }) => {
-            is_near && claim.name == theirs.names().backup()
-        }
+        Some(RestoreRepository { claim: Some(claim), .. }) => is_near && claim.name == theirs.backup_claim(),
         _ => is_near && names.name() == theirs.names().name(),
     }
 }

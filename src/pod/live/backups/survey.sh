@@ -124,7 +124,7 @@ describe() {
     [[ ${#known[@]} != 0 && $purpose != restore ]] || echo 'coverage restore'
 }
 
-place=$(sed -nE 's/^repo1-(path|s3-bucket|s3-region|s3-endpoint)=/\1 /p' "$PGBACKREST_CONFIG")
+place=$(sed -nE 's/^repo1-(path|s3-bucket|s3-region|s3-endpoint)=/\1 /p' "$PGBACKREST_CONFIG")${BACKUP_VOLUME:+$'\n'volume $BACKUP_VOLUME}
 system=$(pg_controldata | sed -n 's/^Database system identifier: */system /p')
 printf '%s\n' "$place" "$system"
 [[ $history == 00000001.history ]] || sed -n 's/^[0-9]/ancestor &/p' "$PGDATA/pg_wal/$history"
@@ -174,5 +174,6 @@ fi
 sed -nE '/^(manifest|stored|coverage) /p' described
 sed -n 's/^wal //p' described | joined archived
 if grep -qx repo1-type=posix "$PGBACKREST_CONFIG"; then
-    echo "space $(df -B1 --output=avail /backups | tail -n 1) $(sed -n 's/^bytes //p' described | sum)"
+    read -r block _ _ available <<<"$(space 15)"
+    [[ -z $available ]] || echo "space $((block * available)) $(sed -n 's/^bytes //p' described | sum)"
 fi

@@ -163,6 +163,18 @@ impl<'a> Trial<'a> {
         played
     }
 
+    /// Runs a script in the server of the backups, or else in an instance.
+    async fn beside_backups(&self, voter: Voter, script: &str) -> anyhow::Result<()> {
+        let Some(server) = self.cluster.see().await?.shard().and_then(|shard| shard.spec.backup_server())
+        else {
+            return self.shell(voter, script, "").await.map(drop);
+        };
+        self.cluster
+            .kubectl(&["exec", &format!("deployment/{server}"), "--", "sh", "-ec", script])
+            .await
+            .map(drop)
+    }
+
     async fn take(&self, step: Step) -> anyhow::Result<()> {
         let cluster = self.cluster;
         match step {
@@ -183,8 +195,8 @@ impl<'a> Trial<'a> {
                 patiently(|| self.drop_packets(voter, &inbound, &outbound)).await
             }
             Step::Up(voter) => patiently(|| self.bring_up(voter)).await,
-            Step::HangRepository => self.shell(Voter::First, HANG, "").await.map(drop),
-            Step::ReleaseRepository(voter) => self.insist(voter, END_HANG).await,
+            Step::HangRepository => self.beside_backups(Voter::First, HANG).await,
+            Step::ReleaseRepository(voter) => patiently(|| self.beside_backups(voter, END_HANG)).await,
             // The kubelet would delay each further restart of a container for longer, so the pods are replaced.
             Step::RestartOrchestrators => self.replace_orchestrators().await,
             Step::Pause => pause(cluster).await,

@@ -54,7 +54,12 @@ pub fn workers() -> NodeOptions {
     NodeOptions { images, workers, labels: Vec::new(), ..NodeOptions::default() }
 }
 
-/// The same, with the image of PostgreSQL that `docs/production.md` names.
+/// One node with those images.
+pub fn with_default_images() -> NodeOptions {
+    NodeOptions { images: workers().images, ..NodeOptions::default() }
+}
+
+/// The workers, with the image of PostgreSQL that `docs/production.md` names.
 pub fn with_official_image() -> NodeOptions {
     let mut options = workers();
     options.images.push(Image::postgres_17("17.7"));
@@ -95,13 +100,27 @@ pub async fn two_and_one(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)
     plain(bench, manifest, &Forecast { warning: Some("can stop with cell \"zone-a\""), workers: 2 }).await
 }
 
-/// The manifest of the README, with the names of the other layouts.
-pub async fn quick_start(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
-    let page = include_str!("../../../../README.md");
-    let text = page.split("EOF").find_map(|block| block.strip_prefix("'\n")).context("no manifest")?;
-    let names = [("{name: demo}", "{name: shop, namespace: shop}"), ("name: app", "name: orders")];
+pub async fn shared_node(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
     let forecast = Forecast { warning: Some("share a node"), workers: 1 };
-    plain(bench, manifest("quick-start.yaml", text, &names)?, &forecast).await
+    plain(bench, long_form()?, &forecast).await
+}
+
+/// Three instances as a release has needed them written.
+pub fn long_form() -> anyhow::Result<Manifest> {
+    manifest("shared-node.yaml", include_str!("../../shared-node.yaml"), &[])
+}
+
+/// The first manifest of the README. Only its namespace is added.
+pub fn short_form() -> anyhow::Result<Manifest> {
+    let page = include_str!("../../../../README.md");
+    let text = page.split("```").find_map(|block| block.strip_prefix("yaml\n")).context("no manifest")?;
+    let manifest =
+        manifest("demo.yaml", text, &[("metadata:\n", &format!("metadata:\n  namespace: {NAMESPACE}\n"))])?;
+    Ok(Manifest { cluster: "demo", database: "app", ..manifest })
+}
+
+pub async fn quick_start(bench: &mut Bench) -> anyhow::Result<(Cluster, Clients)> {
+    plain(bench, short_form()?, &SURVIVES).await
 }
 
 async fn plain(
@@ -155,9 +174,9 @@ async fn online(
         seen.pods.iter().map(|pod| worker_of(&bench.node, pod)).collect::<anyhow::Result<BTreeSet<_>>>()?;
     ensure!(used.len() == forecast.workers, "the instances run on the workers {used:?}");
 
-    let primary = Connection::made(cluster.client(), &cluster.manifest).await?.own_service();
-    let mut logins = Vec::new();
-    for service in [SERVICE, &primary] {
+    let secret = Connection::made(cluster.client(), &cluster.manifest).await?;
+    let (primary, mut logins) = (secret.own_service(), Vec::new());
+    for service in [if secret.service == primary { &primary } else { SERVICE }, &primary] {
         let service = SocketAddr::new(bench.node.service_address(NAMESPACE, service).await?, POSTGRES);
         for worker in bench.node.workers_mut() {
             logins.push(cluster.journal.gateway().at(worker.forward(service)?));

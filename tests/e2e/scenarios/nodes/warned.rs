@@ -35,8 +35,8 @@ pub async fn the_only_orchestrator_dies_with_the_primary(bench: &mut Bench) -> a
 }
 
 /// A drain evicts one instance, which cannot follow its backup volume. The status says what the drain waits for.
-pub async fn the_quick_start_depends_on_its_node(bench: &mut Bench) -> anyhow::Result<()> {
-    let (cluster, clients) = layouts::quick_start(bench).await?;
+pub async fn instances_on_one_node_depend_on_it(bench: &mut Bench) -> anyhow::Result<()> {
+    let (cluster, clients) = layouts::shared_node(bench).await?;
     let shared = worker_of_primary(&bench.node, &cluster).await?;
     let worker = bench.node.workers()[shared].name().to_owned();
     let drained = cluster.show(&["drain", &worker, "--delete-emptydir-data", "--timeout=60s"]).await;

@@ -151,7 +151,12 @@ fn explain(error: &ValidationError<'_>, path: &FieldPath) -> Vec<(u8, Violation)
         ValidationErrorKind::Type { kind } => {
             let (expected, actual) = (expected_types(kind), type_of(value));
             let message = format!("Invalid value: {actual:?}: must be of type {expected}: {actual:?}");
-            let advice = advice_on_quotes(&expected, value);
+            let is_rule = |text: &str| text.starts_with("host") || text.starts_with("local ");
+            let advice = if expected == "object" && value.as_str().is_some_and(is_rule) {
+                "; write a line of pg_hba.conf as {type: host, roles: [app], address: 10.0.0.0/8, method: scram-sha-256}"
+            } else {
+                advice_on_quotes(&expected, value)
+            };
             vec![(0, violation(Reason::TypeInvalid, with_advice(message, advice)))]
         }
         ValidationErrorKind::Format { format } => {

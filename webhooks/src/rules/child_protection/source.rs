@@ -131,6 +131,7 @@ impl FieldSource<'_> {
             [Field("directAccess"), ..] => template + ".directAccess",
             [Field("parameters"), ..] => join(&(template + ".postgresql"), path),
             [Field("pools"), Item(_), Field("pgctldImage")] => self.pgctld_image(&template),
+            [Field("pools"), Item(_), Field("slotFailover")] => template + ".slotFailover",
             [Field("pools"), Item(index), rest @ ..] => self.pool(&template, *index, rest),
             [Field("databaseRecord"), ..] if !self.has("databaseRecord") => self.pools(&template),
             [Field("databaseRecord"), Field("port")] => service() + ".port",

@@ -61,10 +61,23 @@ impl<'a> PostgresImage<'a> {
         self.reference().is_official_postgres()
     }
 
+    /// True if the image certainly has only the libraries and extensions that come with PostgreSQL.
+    pub fn is_plain(&self) -> bool {
+        self.is_official() || self.tag_of_cloudnativepg().is_some_and(|tag| tag.contains("-minimal"))
+    }
+
+    fn tag_of_cloudnativepg(&self) -> Option<&'a str> {
+        self.reference().tag().filter(|_| self.reference().is_copy_of("cloudnative-pg/postgresql"))
+    }
+
     /// The release of Debian, if it is known.
     pub fn release(&self) -> Option<&'static str> {
         let tag = self.reference().tag()?;
         RELEASES.into_iter().find(|release| tag.contains(release)).or_else(|| {
+            // CloudNativePG kept its tags without a release on this one, until it gave them up.
+            if self.tag_of_cloudnativepg().is_some() {
+                return self.shown().filter(|(major, _)| *major < 18).map(|_| "bullseye");
+            }
             let (major, minor) = self.shown().filter(|_| self.is_official() && !self.is_not_debian())?;
             let (_, bookworm, trixie) = OFFICIAL_RELEASES.into_iter().find(|(of, ..)| *of == major)?;
             Some(RELEASES[1 + usize::from(minor? >= bookworm) + usize::from(minor? >= trixie)])

@@ -16,7 +16,7 @@ rule!(
 checks!(files, files_of_shard = check_files);
 
 fn check_files(path: &Path<'_>, written: &Written<'_>, report: &mut Reporter<'_>) {
-    for OfServer { image, server, .. } in written.servers.iter().filter(|of| of.image.is_official()) {
+    for OfServer { image, server, .. } in written.servers.iter().filter(|of| of.image.is_plain()) {
         if let Some((kind, missing)) = missing(written, server) {
             let message = format!(
                 "image {} has no {kind} {}; use an image that has it, or remove it",

@@ -132,7 +132,9 @@ fn values_without_their_apparent_effect_cause_a_warning() {
             (own(&json!({"transaction_isolation": "serializable"})), &[isolation]),
             (
                 own(&json!({"sync_replication_slots": "on"})),
-                &["sync_replication_slots has no effect; for slots that follow the primary, set slotFailover instead"],
+                &[
+                    "sync_replication_slots has no effect; for slots that follow the primary, set slotFailover instead",
+                ],
             ),
             (
                 own(&json!({"work_mem": "016MB"})),

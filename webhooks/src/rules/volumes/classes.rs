@@ -1,6 +1,6 @@
 //! Refuses changes of the class and the access modes of volumes.
 
-use multigres_crds::resolve::is_single;
+use multigres_crds::resolve::{has_backup_server, is_single};
 use multigres_crds::v1alpha1::AccessMode;
 
 use super::{KeptVolume, each_kept_volume, each_kept_volume_of_child};
@@ -23,17 +23,24 @@ fn class_and_modes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             cx.new.databases.iter().any(|it| is_single(&it.template.spec) && it.template.name == name);
         // The default backup volume follows the policy, whose change U11 refuses.
         if !(kept.new.is_for_backups() && cannot_become(cx, name, single)) {
-            check_class_and_modes(kept, single, report);
+            let is_served =
+                cx.new.spec().database(name).is_some_and(|it| has_backup_server(cx.new.spec(), &it.spec));
+            check_class_and_modes(kept, (single, is_served), report);
         }
     });
 }
 
 fn class_and_modes_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let single = matches!(cx.new.spec, ChildSpec::MultiShard(spec) if spec.durability_policy.is_single());
-    each_kept_volume_of_child(cx, |kept| check_class_and_modes(kept, single, report));
+    let is_served = matches!(cx.new.spec, ChildSpec::MultiShard(spec) if spec.backup.is_served());
+    each_kept_volume_of_child(cx, |kept| check_class_and_modes(kept, (single, is_served), report));
 }
 
-fn check_class_and_modes(kept: &KeptVolume<'_>, single: bool, report: &mut Reporter<'_>) {
+fn check_class_and_modes(
+    kept: &KeptVolume<'_>,
+    (single, is_served): (bool, bool),
+    report: &mut Reporter<'_>,
+) {
     let KeptVolume { new, old, path, .. } = kept;
     let (new_class, old_class) = (&new.claim.storage_class_name, &old.claim.storage_class_name);
     // The operator replaces claims that are not bound, but does not know which class is the default.
@@ -56,7 +63,12 @@ fn check_class_and_modes(kept: &KeptVolume<'_>, single: bool, report: &mut Repor
     }
     let (new_modes, old_modes) = (sorted(&new.claim.access_modes), sorted(&old.claim.access_modes));
     let has_modes = |claim: &Claim| !claim.bound || sorted(&claim.access_modes) == new_modes;
-    if new_modes != old_modes && !new_modes.is_empty() && !kept.all_claims(has_modes) {
+    // A shared volume stays as it is if only one pod needs it from now on.
+    let is_enough = new.is_for_backups()
+        && new_modes == ["ReadWriteOnce"]
+        && old_modes.contains(&"ReadWriteMany")
+        && is_served;
+    if new_modes != old_modes && !new_modes.is_empty() && !is_enough && !kept.all_claims(has_modes) {
         let message = format!(
             "the access modes of an existing volume cannot change from {} to {}; {} instead",
             old_modes.join(", "),

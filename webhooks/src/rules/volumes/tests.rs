@@ -43,7 +43,6 @@ fn volume_claims_are_checked() {
             (
                 primary(json!({})),
                 &[
-                    &format!("Required {PRIMARY_PATH}.accessModes"),
                     &format!("Required {PRIMARY_PATH}.resources.requests.storage"),
                 ],
             ),

@@ -1,0 +1,114 @@
+//! The pod that serves the backup volume of a shard with pgBackRest's own TLS server. The instances then need not mount it.
+
+use k8s_openapi::api::apps::v1::{Deployment, DeploymentSpec, DeploymentStrategy};
+use k8s_openapi::api::core::v1::{Container, PodTemplateSpec, WeightedPodAffinityTerm};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelectorRequirement;
+use multigres_crds::labels::{self, Labels};
+use multigres_crds::resolve::default_values;
+use multigres_crds::v1alpha1::{MultiShardSpec, ResourceRequirements, ShardPool, StringMap};
+
+use super::container::{container, port};
+use super::instance::parameters::CONFIGURATION_PATH;
+use super::instance::pgbackrest;
+use super::job::annotations_of_others;
+use super::object::{metadata, selector, service, service_port};
+use super::pod::{Pod, beside};
+use super::ports::{PGBACKREST, PGBACKREST_OF_POOLERS};
+use super::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION};
+use super::{Environment, Manifest, network_policy, volume};
+
+/// The containers, and their ports.
+const SERVERS: [(&str, i32); 2] = [("pgbackrest", PGBACKREST), ("for-poolers", PGBACKREST_OF_POOLERS)];
+/// The volume in which both have their locks.
+const RUN: (&str, &str) = ("run", "/run/repository");
+
+/// The NetworkPolicy, the Service and the Deployment. Empty unless the shard has such a pod.
+pub fn manifests(shard: &MultiShardSpec, namespace: &str, env: &Environment) -> Vec<Manifest> {
+    let Some((name, pool)) = shard.backup_server().zip(shard.voting_pools().next()) else {
+        return Vec::new();
+    };
+    let labels = Labels::of_repository(&shard.names(), &name);
+    let metadata = metadata(name, namespace, labels.object());
+    let ports = SERVERS.map(|(name, port)| service_port(name, port, port)).into();
+    let spec = DeploymentSpec {
+        replicas: Some(1),
+        selector: selector(labels.selector()),
+        // Only one node can mount the volume.
+        strategy: Some(DeploymentStrategy { type_: Some("Recreate".to_owned()), rolling_update: None }),
+        template: template(shard, pool, &labels, namespace, env),
+        ..DeploymentSpec::default()
+    };
+    let policy = network_policy::policy(metadata.clone(), &labels, &shard.cluster, &shard.pods, env);
+    let service = Manifest::new(&service(metadata.clone(), labels.selector(), ports));
+    let deployment = Manifest::new(&Deployment { metadata, spec: Some(spec), status: None });
+    policy.into_iter().chain([service, deployment]).collect()
+}
+
+/// A pod for the nodes of a pool, with the images whose pgBackRest its instances use.
+fn template(
+    shard: &MultiShardSpec,
+    pool: &ShardPool,
+    labels: &Labels,
+    namespace: &str,
+    env: &Environment,
+) -> PodTemplateSpec {
+    // A quota may demand limits.
+    let resources = ResourceRequirements {
+        limits: pool.multi_pooler.resources.limits.clone(),
+        ..default_values::exporter_resources()
+    };
+    let server = |((name, number), image): ((&str, i32), &String)| Container {
+        command: Some(vec!["sh".to_owned(), format!("{CONFIGURATION_PATH}/repository.sh")]),
+        env: Some(pgbackrest::server_settings(number)),
+        ports: Some(vec![port(name, number)]),
+        volume_mounts: Some(vec![
+            volume::mount(BACKUPS, BACKUP_PATH),
+            volume::mount(RUN.0, RUN.1),
+            volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH),
+            pgbackrest::certificate_mount(),
+        ]),
+        ..container(name, image, &resources)
+    };
+    let images = [pool.pgctld_image.as_ref().unwrap_or(&pool.postgres.image), &pool.multi_pooler.image];
+    // Instances that avoid each other may take all nodes. This pod must not count as one of them.
+    let mut placement = pool.placement.as_deref().cloned();
+    let affinity = placement.as_mut().and_then(|placement| placement.affinity.as_mut());
+    let is_avoided = affinity.is_some_and(|affinity| affinity.pod_anti_affinity.take().is_some());
+    let pod = Pod {
+        settings: &shard.pods,
+        placement: placement.as_ref(),
+        custom_labels: if is_avoided { &StringMap::new() } else { &pool.pod_labels },
+        custom_annotations: &annotations_of_others(pool),
+        service_account: pool.service_account_name.as_ref(),
+        sidecars: Vec::new(),
+        containers: SERVERS.into_iter().zip(images).map(server).collect(),
+        volumes: vec![
+            volume::claimed(BACKUPS, shard.backup_claim()),
+            volume::memory(RUN.0, None),
+            volume::config_map(CONFIGURATION, shard.names().pg_hba()),
+            pgbackrest::certificate_volume(shard, namespace, env),
+        ],
+        labels,
+        spread: labels.selector(),
+    };
+    let mut template = pod.template();
+    let affinity = template.spec.get_or_insert_default().affinity.get_or_insert_default();
+    let preferred = &mut affinity
+        .pod_affinity
+        .get_or_insert_default()
+        .preferred_during_scheduling_ignored_during_execution;
+    preferred.get_or_insert_default().push(beside_former_users(shard));
+    template
+}
+
+/// Prefers the node of the instances that still mount the volume themselves.
+fn beside_former_users(shard: &MultiShardSpec) -> WeightedPodAffinityTerm {
+    let mut term = beside(Labels::of_shard(&shard.names()).selector());
+    let has_no_server = LabelSelectorRequirement {
+        key: labels::REPOSITORY.to_owned(),
+        operator: "DoesNotExist".to_owned(),
+        values: None,
+    };
+    term.label_selector.get_or_insert_default().match_expressions = Some(vec![has_no_server]);
+    WeightedPodAffinityTerm { pod_affinity_term: term, weight: 100 }
+}

@@ -1,0 +1,108 @@
+//! The rule for the pod that serves a backup volume.
+
+use multigres_crds::resolve::{
+    configured_backup_location, has_backup_server, pgctld_image, pooler_image, postgres_image,
+};
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::{AccessMode, Backup};
+
+use crate::document::path::{FieldPath, Path};
+use crate::engine::child::ChildSpec;
+use crate::engine::findings::Reporter;
+use crate::engine::rule::{ChildContext, ClusterContext, rule};
+use crate::report::{Reason, quote};
+
+const TOO_OLD: &str = "a server for backups needs newer pod templates; set workloadRevision to 8";
+
+rule!(
+    /// A server for backups needs `workloadRevision` 8, and the same version of pgBackRest in all pools. A volume that only one node can mount keeps its server.
+    B11 = cluster: can_serve, child: can_serve_shard
+);
+
+fn can_serve(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    let cluster = cx.new.spec();
+    cx.new.each_database(|path, database| {
+        let (name, spec) = (&database.template.name, &database.template.spec);
+        let field = || match configured_backup_location(cluster, spec) {
+            None => FieldPath::parse("spec.databases.backupServer"),
+            Some(_) if spec.backup.as_ref().is_some_and(Backup::has_location) => {
+                FieldPath::from(&path.field("spec.backup.filesystem.server"))
+            }
+            Some(_) => FieldPath::parse("spec.backup.filesystem.server"),
+        };
+        if !has_backup_server(cluster, spec) {
+            let old = cx.old.as_ref().filter(|old| old.may_have_data(name));
+            let was_served =
+                old.is_some_and(|old| old.spec().database(name).is_some_and(|it| has_backup_server(old.spec(), &it.spec)));
+            let is_unshared =
+                cx.new.backup_volume(spec).is_some_and(|it| !it.access_modes.contains(&AccessMode::ReadWriteMany));
+            if was_served && is_unshared && database.groups.iter().any(|group| group.instances() > 1) {
+                let message = "the instances may run on several nodes, and only one can mount the volume; keep the server";
+                report.error(field(), Reason::Forbidden, false, message);
+            }
+            return;
+        }
+        if !Feature::BackupServer.is_in(cluster.workload_revision) {
+            report.error(field(), Reason::Forbidden, true, TOO_OLD);
+        }
+        let images = |pool| {
+            (pgctld_image(cluster, spec, pool).unwrap_or(postgres_image(cluster, spec, pool)), pooler_image(cluster, spec, pool))
+        };
+        if database.groups.iter().any(|group| group.pools.iter().any(|pool| images(pool) != images(&group.pools[0]))) {
+            report.warn(format!(
+                "the pools of {} differ in their images: only those with the pgBackRest of the first reach the backups",
+                quote(name)
+            ));
+        }
+    });
+}
+
+fn can_serve_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
+    if let ChildSpec::MultiShard(spec) = cx.new.spec
+        && spec.backup.is_served()
+        && !spec.pods.has(Feature::BackupServer)
+    {
+        report.error(&Path::new("spec.backup.filesystem.server"), Reason::Forbidden, true, TOO_OLD);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use crate::engine::testing::{create, update};
+    use crate::testing::edit;
+
+    #[test]
+    fn a_server_needs_its_revision_and_stays_with_an_unshared_volume() {
+        let at = |revision: i32, server: bool| {
+            let claim =
+                json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
+            let backup = json!({"filesystem": {"server": server, "volumeClaimTemplate": claim}});
+            vec![edit("/spec", "/workloadRevision", json!(revision)), edit("/spec", "/backup", backup)]
+        };
+        let error: &[&str] = &["Forbidden spec.backup.filesystem.server"];
+        create("B11", &[(at(8, true), &[]), (at(7, false), &[]), (at(7, true), error)]);
+        update("B11", &[(at(8, false), at(8, true), &[]), (at(8, true), at(8, false), error)]);
+    }
+
+    #[test]
+    fn a_stored_cluster_moves_to_a_server_or_to_another_class() {
+        let stored =
+            || vec![edit("/spec", "/workloadRevision", json!(8)), edit("/spec", "/backup", json!(null))];
+        let volume = |name: Option<&str>| {
+            let claim = json!({"storageClassName": "other", "resources": {"requests": {"storage": "1Gi"}}});
+            vec![edit(
+                "/spec",
+                "/backup",
+                json!({"filesystem": {"name": name, "volumeClaimTemplate": claim}}),
+            )]
+        };
+        let class: &[&str] = &["Forbidden spec.backup.filesystem.volumeClaimTemplate.storageClassName"];
+        let server = vec![edit("/spec", "/databases/backupServer", json!(true))];
+        update(
+            "U06",
+            &[(stored(), server, &[]), (stored(), volume(Some("new")), &[]), (stored(), volume(None), class)],
+        );
+    }
+}
