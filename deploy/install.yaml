@@ -88,29 +88,27 @@ spec:
                             nullable: true
                             properties:
                               nodeAffinity:
-                                description: Describes node affinity scheduling rules for the pod.
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                       properties:
                                         preference:
-                                          description: A node selector term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -120,18 +118,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -142,7 +139,7 @@ spec:
                                               type: array
                                           type: object
                                         weight:
-                                          description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -151,26 +148,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     properties:
                                       nodeSelectorTerms:
-                                        description: Required. A list of node selector terms. The terms are ORed.
+                                        description: As in a Pod.
                                         items:
-                                          description: A null or empty node selector term matches no objects.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -180,18 +175,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -207,32 +201,30 @@ spec:
                                     type: object
                                 type: object
                               podAffinity:
-                                description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -244,35 +236,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -284,22 +275,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -308,26 +299,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -339,35 +328,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -379,16 +367,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -396,32 +384,30 @@ spec:
                                     type: array
                                 type: object
                               podAntiAffinity:
-                                description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -433,35 +419,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -473,22 +458,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -497,26 +482,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -528,35 +511,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -568,16 +550,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -713,14 +695,46 @@ spec:
                     - cron
                     type: object
                   filesystem:
-                    description: A volume that all poolers of a shard share. Cannot be combined with `s3`.
+                    description: A volume for each shard. Cannot be combined with `s3`.
                     nullable: true
                     properties:
+                      encryptionKeySecretRef:
+                        description: |-
+                          The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                          It cannot be added, changed or removed later, except by a move to another location.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                      name:
+                        description: A part of the name of the claim. With another one, the backups move to a new volume, which may have another class.
+                        maxLength: 20
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      server:
+                        description: |-
+                          Lets a pod of its own serve the volume to the instances, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8.
+                          Default: false, or true if the claim has no `accessModes`. A single instance mounts its volume itself.
+                        nullable: true
+                        type: boolean
                       volumeClaimTemplate:
-                        description: The claim of the volume. `ReadWriteMany`, unless all poolers of a shard share a node.
+                        description: The claim of the volume. Without `server`, it is `ReadWriteMany`, unless all instances of a shard share a node.
                         properties:
                           accessModes:
-                            description: Access modes of the volume, for example `ReadWriteOnce`.
+                            description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                             items:
                               description: Access mode of a volume.
                               enum:
@@ -756,6 +770,15 @@ spec:
                             type: string
                         type: object
                     type: object
+                  ifExists:
+                    description: |-
+                      `Restore`: a database without volumes first looks at its location. If that has backups, it comes back with all that is
+                      archived, and goes on there. Needs `workloadRevision` 8. Default: `Refuse`, with which a bucket must be empty.
+                    enum:
+                    - Refuse
+                    - Restore
+                    nullable: true
+                    type: string
                   retention:
                     description: Number of backups that are kept.
                     nullable: true
@@ -837,6 +860,26 @@ spec:
                         required:
                         - name
                         type: object
+                      encryptionKeySecretRef:
+                        description: |-
+                          The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                          It cannot be added, changed or removed later, except by a move to another location.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
                       endpoint:
                         description: "URL of an S3-compatible service, without a path. Default: AWS."
                         maxLength: 253
@@ -899,9 +942,17 @@ spec:
                     maxItems: 16
                     nullable: true
                     type: array
+                  takeOverFrom:
+                    description: |-
+                      The mark of another cluster, from which this one takes its prefix in the bucket. Stop that cluster first. The
+                      status names the mark; see docs/disasters.md.
+                    maxLength: 200
+                    minLength: 1
+                    nullable: true
+                    type: string
                 type: object
               cells:
-                description: "The cells: failure domains, such as zones, each with its own gateway."
+                description: "The cells: failure domains, such as zones, each with its own gateway. Default: one cell, `main`."
                 properties:
                   managed:
                     description: "If true, the operator creates and manages a MultiCell for each template. Default: true."
@@ -1057,29 +1108,27 @@ spec:
                                   nullable: true
                                   properties:
                                     nodeAffinity:
-                                      description: Describes node affinity scheduling rules for the pod.
+                                      description: As in a Pod.
                                       properties:
                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                          description: As in a Pod.
                                           items:
-                                            description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                             properties:
                                               preference:
-                                                description: A node selector term, associated with the corresponding weight.
+                                                description: As in a Pod.
                                                 properties:
                                                   matchExpressions:
-                                                    description: A list of node selector requirements by node's labels.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: The label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: An array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1089,18 +1138,17 @@ spec:
                                                       type: object
                                                     type: array
                                                   matchFields:
-                                                    description: A list of node selector requirements by node's fields.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: The label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: An array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1111,7 +1159,7 @@ spec:
                                                     type: array
                                                 type: object
                                               weight:
-                                                description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                                description: As in a Pod.
                                                 format: int32
                                                 type: integer
                                             required:
@@ -1120,26 +1168,24 @@ spec:
                                             type: object
                                           type: array
                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                          description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                          description: As in a Pod.
                                           properties:
                                             nodeSelectorTerms:
-                                              description: Required. A list of node selector terms. The terms are ORed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A null or empty node selector term matches no objects.
                                                 properties:
                                                   matchExpressions:
-                                                    description: A list of node selector requirements by node's labels.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: The label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: An array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1149,18 +1195,17 @@ spec:
                                                       type: object
                                                     type: array
                                                   matchFields:
-                                                    description: A list of node selector requirements by node's fields.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: The label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: An array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1176,32 +1221,30 @@ spec:
                                           type: object
                                       type: object
                                     podAffinity:
-                                      description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                      description: As in a Pod.
                                       properties:
                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                          description: As in a Pod.
                                           items:
-                                            description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                             properties:
                                               podAffinityTerm:
-                                                description: Required. A pod affinity term, associated with the corresponding weight.
+                                                description: As in a Pod.
                                                 properties:
                                                   labelSelector:
-                                                    description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                    description: As in a Pod.
                                                     properties:
                                                       matchExpressions:
-                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                           properties:
                                                             key:
-                                                              description: key is the label key that the selector applies to.
+                                                              description: As in a Pod.
                                                               type: string
                                                             operator:
-                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                              description: As in a Pod.
                                                               type: string
                                                             values:
-                                                              description: values is an array of string values.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
@@ -1213,35 +1256,34 @@ spec:
                                                       matchLabels:
                                                         additionalProperties:
                                                           type: string
-                                                        description: matchLabels is a map of {key,value} pairs.
+                                                        description: As in a Pod.
                                                         type: object
                                                     type: object
                                                   matchLabelKeys:
-                                                    description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   mismatchLabelKeys:
-                                                    description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   namespaceSelector:
-                                                    description: A label query over the set of namespaces that the term applies to.
+                                                    description: As in a Pod.
                                                     properties:
                                                       matchExpressions:
-                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                           properties:
                                                             key:
-                                                              description: key is the label key that the selector applies to.
+                                                              description: As in a Pod.
                                                               type: string
                                                             operator:
-                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                              description: As in a Pod.
                                                               type: string
                                                             values:
-                                                              description: values is an array of string values.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
@@ -1253,22 +1295,22 @@ spec:
                                                       matchLabels:
                                                         additionalProperties:
                                                           type: string
-                                                        description: matchLabels is a map of {key,value} pairs.
+                                                        description: As in a Pod.
                                                         type: object
                                                     type: object
                                                   namespaces:
-                                                    description: namespaces specifies a static list of namespace names that the term applies to.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   topologyKey:
-                                                    description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                    description: As in a Pod.
                                                     type: string
                                                 required:
                                                 - topologyKey
                                                 type: object
                                               weight:
-                                                description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                description: As in a Pod.
                                                 format: int32
                                                 type: integer
                                             required:
@@ -1277,26 +1319,24 @@ spec:
                                             type: object
                                           type: array
                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                          description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                          description: As in a Pod.
                                           items:
-                                            description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                             properties:
                                               labelSelector:
-                                                description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                description: As in a Pod.
                                                 properties:
                                                   matchExpressions:
-                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: key is the label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: values is an array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1308,35 +1348,34 @@ spec:
                                                   matchLabels:
                                                     additionalProperties:
                                                       type: string
-                                                    description: matchLabels is a map of {key,value} pairs.
+                                                    description: As in a Pod.
                                                     type: object
                                                 type: object
                                               matchLabelKeys:
-                                                description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               mismatchLabelKeys:
-                                                description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               namespaceSelector:
-                                                description: A label query over the set of namespaces that the term applies to.
+                                                description: As in a Pod.
                                                 properties:
                                                   matchExpressions:
-                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: key is the label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: values is an array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1348,16 +1387,16 @@ spec:
                                                   matchLabels:
                                                     additionalProperties:
                                                       type: string
-                                                    description: matchLabels is a map of {key,value} pairs.
+                                                    description: As in a Pod.
                                                     type: object
                                                 type: object
                                               namespaces:
-                                                description: namespaces specifies a static list of namespace names that the term applies to.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               topologyKey:
-                                                description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                description: As in a Pod.
                                                 type: string
                                             required:
                                             - topologyKey
@@ -1365,32 +1404,30 @@ spec:
                                           type: array
                                       type: object
                                     podAntiAffinity:
-                                      description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                      description: As in a Pod.
                                       properties:
                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                          description: As in a Pod.
                                           items:
-                                            description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                             properties:
                                               podAffinityTerm:
-                                                description: Required. A pod affinity term, associated with the corresponding weight.
+                                                description: As in a Pod.
                                                 properties:
                                                   labelSelector:
-                                                    description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                    description: As in a Pod.
                                                     properties:
                                                       matchExpressions:
-                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                           properties:
                                                             key:
-                                                              description: key is the label key that the selector applies to.
+                                                              description: As in a Pod.
                                                               type: string
                                                             operator:
-                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                              description: As in a Pod.
                                                               type: string
                                                             values:
-                                                              description: values is an array of string values.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
@@ -1402,35 +1439,34 @@ spec:
                                                       matchLabels:
                                                         additionalProperties:
                                                           type: string
-                                                        description: matchLabels is a map of {key,value} pairs.
+                                                        description: As in a Pod.
                                                         type: object
                                                     type: object
                                                   matchLabelKeys:
-                                                    description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   mismatchLabelKeys:
-                                                    description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   namespaceSelector:
-                                                    description: A label query over the set of namespaces that the term applies to.
+                                                    description: As in a Pod.
                                                     properties:
                                                       matchExpressions:
-                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                           properties:
                                                             key:
-                                                              description: key is the label key that the selector applies to.
+                                                              description: As in a Pod.
                                                               type: string
                                                             operator:
-                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                              description: As in a Pod.
                                                               type: string
                                                             values:
-                                                              description: values is an array of string values.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
@@ -1442,22 +1478,22 @@ spec:
                                                       matchLabels:
                                                         additionalProperties:
                                                           type: string
-                                                        description: matchLabels is a map of {key,value} pairs.
+                                                        description: As in a Pod.
                                                         type: object
                                                     type: object
                                                   namespaces:
-                                                    description: namespaces specifies a static list of namespace names that the term applies to.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   topologyKey:
-                                                    description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                    description: As in a Pod.
                                                     type: string
                                                 required:
                                                 - topologyKey
                                                 type: object
                                               weight:
-                                                description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                description: As in a Pod.
                                                 format: int32
                                                 type: integer
                                             required:
@@ -1466,26 +1502,24 @@ spec:
                                             type: object
                                           type: array
                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                          description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                          description: As in a Pod.
                                           items:
-                                            description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                             properties:
                                               labelSelector:
-                                                description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                description: As in a Pod.
                                                 properties:
                                                   matchExpressions:
-                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: key is the label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: values is an array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1497,35 +1531,34 @@ spec:
                                                   matchLabels:
                                                     additionalProperties:
                                                       type: string
-                                                    description: matchLabels is a map of {key,value} pairs.
+                                                    description: As in a Pod.
                                                     type: object
                                                 type: object
                                               matchLabelKeys:
-                                                description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               mismatchLabelKeys:
-                                                description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               namespaceSelector:
-                                                description: A label query over the set of namespaces that the term applies to.
+                                                description: As in a Pod.
                                                 properties:
                                                   matchExpressions:
-                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: key is the label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: values is an array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1537,16 +1570,16 @@ spec:
                                                   matchLabels:
                                                     additionalProperties:
                                                       type: string
-                                                    description: matchLabels is a map of {key,value} pairs.
+                                                    description: As in a Pod.
                                                     type: object
                                                 type: object
                                               namespaces:
-                                                description: namespaces specifies a static list of namespace names that the term applies to.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               topologyKey:
-                                                description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                description: As in a Pod.
                                                 type: string
                                             required:
                                             - topologyKey
@@ -1673,7 +1706,7 @@ spec:
                                       nullable: true
                                       properties:
                                         accessModes:
-                                          description: Access modes of the volume, for example `ReadWriteOnce`.
+                                          description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                                           items:
                                             description: Access mode of a volume.
                                             enum:
@@ -1808,6 +1841,11 @@ spec:
                 description: The databases, and the settings that they share.
                 nullable: true
                 properties:
+                  backupServer:
+                    description: |-
+                      Lets a pod of its own serve that volume, which is then `ReadWriteOnce`. Otherwise, the instances share it, and need
+                      `ReadWriteMany`. A new cluster gets true from `workloadRevision` 8 on. When absent: false.
+                    type: boolean
                   backupVolumeSize:
                     description: |-
                       Size of each shard's backup volume, in databases without `backup.filesystem` or `backup.s3`. It may grow, never
@@ -1878,6 +1916,11 @@ spec:
                   managed:
                     description: "If true, the operator creates and manages MultiShards from the templates. Default: true."
                     nullable: true
+                    type: boolean
+                  onlyNeededComponents:
+                    description: |-
+                      Changes some defaults: there is no admin server, and gateways and orchestrators run only if a database needs them.
+                      The Services of gateways have the type `ClusterIP`. A new cluster without `cells.templates` gets true. When absent: false.
                     type: boolean
                   ownersActAs:
                     description: |-
@@ -1956,14 +1999,46 @@ spec:
                                   - cron
                                   type: object
                                 filesystem:
-                                  description: A volume that all poolers of a shard share. Cannot be combined with `s3`.
+                                  description: A volume for each shard. Cannot be combined with `s3`.
                                   nullable: true
                                   properties:
+                                    encryptionKeySecretRef:
+                                      description: |-
+                                        The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                                        It cannot be added, changed or removed later, except by a move to another location.
+                                      nullable: true
+                                      properties:
+                                        key:
+                                          description: Key in the Secret's data.
+                                          maxLength: 253
+                                          minLength: 1
+                                          type: string
+                                        name:
+                                          description: Name of the Secret.
+                                          maxLength: 253
+                                          minLength: 1
+                                          type: string
+                                      required:
+                                      - key
+                                      - name
+                                      type: object
+                                    name:
+                                      description: A part of the name of the claim. With another one, the backups move to a new volume, which may have another class.
+                                      maxLength: 20
+                                      minLength: 1
+                                      nullable: true
+                                      type: string
+                                    server:
+                                      description: |-
+                                        Lets a pod of its own serve the volume to the instances, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8.
+                                        Default: false, or true if the claim has no `accessModes`. A single instance mounts its volume itself.
+                                      nullable: true
+                                      type: boolean
                                     volumeClaimTemplate:
-                                      description: The claim of the volume. `ReadWriteMany`, unless all poolers of a shard share a node.
+                                      description: The claim of the volume. Without `server`, it is `ReadWriteMany`, unless all instances of a shard share a node.
                                       properties:
                                         accessModes:
-                                          description: Access modes of the volume, for example `ReadWriteOnce`.
+                                          description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                                           items:
                                             description: Access mode of a volume.
                                             enum:
@@ -1999,6 +2074,15 @@ spec:
                                           type: string
                                       type: object
                                   type: object
+                                ifExists:
+                                  description: |-
+                                    `Restore`: a database without volumes first looks at its location. If that has backups, it comes back with all that is
+                                    archived, and goes on there. Needs `workloadRevision` 8. Default: `Refuse`, with which a bucket must be empty.
+                                  enum:
+                                  - Refuse
+                                  - Restore
+                                  nullable: true
+                                  type: string
                                 retention:
                                   description: Number of backups that are kept.
                                   nullable: true
@@ -2080,6 +2164,26 @@ spec:
                                       required:
                                       - name
                                       type: object
+                                    encryptionKeySecretRef:
+                                      description: |-
+                                        The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                                        It cannot be added, changed or removed later, except by a move to another location.
+                                      nullable: true
+                                      properties:
+                                        key:
+                                          description: Key in the Secret's data.
+                                          maxLength: 253
+                                          minLength: 1
+                                          type: string
+                                        name:
+                                          description: Name of the Secret.
+                                          maxLength: 253
+                                          minLength: 1
+                                          type: string
+                                      required:
+                                      - key
+                                      - name
+                                      type: object
                                     endpoint:
                                       description: "URL of an S3-compatible service, without a path. Default: AWS."
                                       maxLength: 253
@@ -2142,6 +2246,14 @@ spec:
                                   maxItems: 16
                                   nullable: true
                                   type: array
+                                takeOverFrom:
+                                  description: |-
+                                    The mark of another cluster, from which this one takes its prefix in the bucket. Stop that cluster first. The
+                                    status names the mark; see docs/disasters.md.
+                                  maxLength: 200
+                                  minLength: 1
+                                  nullable: true
+                                  type: string
                               type: object
                             connection:
                               description: |-
@@ -2634,6 +2746,13 @@ spec:
                                   nullable: true
                                   type: string
                               type: object
+                            instances:
+                              description: "Number of instances of a database with `storage`. One is a single instance, without failover. Default: 3."
+                              format: int32
+                              maximum: 100.0
+                              minimum: 1.0
+                              nullable: true
+                              type: integer
                             passwordSecretRef:
                               description: "The password of the superuser `postgres`. Default: a random one."
                               nullable: true
@@ -2706,7 +2825,7 @@ spec:
                                 description: The pools of one cell. An instance of either pool can become the primary.
                                 properties:
                                   cell:
-                                    description: The cell that the pools run in.
+                                    description: "The cell that the pools run in. Default: the only one."
                                     maxLength: 63
                                     type: string
                                   primary:
@@ -2718,7 +2837,7 @@ spec:
                                         nullable: true
                                         properties:
                                           accessModes:
-                                            description: Access modes of the volume, for example `ReadWriteOnce`.
+                                            description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                                             items:
                                               description: Access mode of a volume.
                                               enum:
@@ -2820,29 +2939,27 @@ spec:
                                             nullable: true
                                             properties:
                                               nodeAffinity:
-                                                description: Describes node affinity scheduling rules for the pod.
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                                       properties:
                                                         preference:
-                                                          description: A node selector term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: A list of node selector requirements by node's labels.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -2852,18 +2969,17 @@ spec:
                                                                 type: object
                                                               type: array
                                                             matchFields:
-                                                              description: A list of node selector requirements by node's fields.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -2874,7 +2990,7 @@ spec:
                                                               type: array
                                                           type: object
                                                         weight:
-                                                          description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -2883,26 +2999,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     properties:
                                                       nodeSelectorTerms:
-                                                        description: Required. A list of node selector terms. The terms are ORed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A null or empty node selector term matches no objects.
                                                           properties:
                                                             matchExpressions:
-                                                              description: A list of node selector requirements by node's labels.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -2912,18 +3026,17 @@ spec:
                                                                 type: object
                                                               type: array
                                                             matchFields:
-                                                              description: A list of node selector requirements by node's fields.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -2939,32 +3052,30 @@ spec:
                                                     type: object
                                                 type: object
                                               podAffinity:
-                                                description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                       properties:
                                                         podAffinityTerm:
-                                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             labelSelector:
-                                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -2976,35 +3087,34 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             matchLabelKeys:
-                                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             mismatchLabelKeys:
-                                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             namespaceSelector:
-                                                              description: A label query over the set of namespaces that the term applies to.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3016,22 +3126,22 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             namespaces:
-                                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             topologyKey:
-                                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                              description: As in a Pod.
                                                               type: string
                                                           required:
                                                           - topologyKey
                                                           type: object
                                                         weight:
-                                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -3040,26 +3150,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                       properties:
                                                         labelSelector:
-                                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3071,35 +3179,34 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         matchLabelKeys:
-                                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         mismatchLabelKeys:
-                                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         namespaceSelector:
-                                                          description: A label query over the set of namespaces that the term applies to.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3111,16 +3218,16 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         namespaces:
-                                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         topologyKey:
-                                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                          description: As in a Pod.
                                                           type: string
                                                       required:
                                                       - topologyKey
@@ -3128,32 +3235,30 @@ spec:
                                                     type: array
                                                 type: object
                                               podAntiAffinity:
-                                                description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                       properties:
                                                         podAffinityTerm:
-                                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             labelSelector:
-                                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3165,35 +3270,34 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             matchLabelKeys:
-                                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             mismatchLabelKeys:
-                                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             namespaceSelector:
-                                                              description: A label query over the set of namespaces that the term applies to.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3205,22 +3309,22 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             namespaces:
-                                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             topologyKey:
-                                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                              description: As in a Pod.
                                                               type: string
                                                           required:
                                                           - topologyKey
                                                           type: object
                                                         weight:
-                                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -3229,26 +3333,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                       properties:
                                                         labelSelector:
-                                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3260,35 +3362,34 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         matchLabelKeys:
-                                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         mismatchLabelKeys:
-                                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         namespaceSelector:
-                                                          description: A label query over the set of namespaces that the term applies to.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3300,16 +3401,16 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         namespaces:
-                                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         topologyKey:
-                                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                          description: As in a Pod.
                                                           type: string
                                                       required:
                                                       - topologyKey
@@ -3423,7 +3524,7 @@ spec:
                                         nullable: true
                                         properties:
                                           accessModes:
-                                            description: Access modes of the volume, for example `ReadWriteOnce`.
+                                            description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                                             items:
                                               description: Access mode of a volume.
                                               enum:
@@ -3525,29 +3626,27 @@ spec:
                                             nullable: true
                                             properties:
                                               nodeAffinity:
-                                                description: Describes node affinity scheduling rules for the pod.
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                                       properties:
                                                         preference:
-                                                          description: A node selector term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: A list of node selector requirements by node's labels.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3557,18 +3656,17 @@ spec:
                                                                 type: object
                                                               type: array
                                                             matchFields:
-                                                              description: A list of node selector requirements by node's fields.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3579,7 +3677,7 @@ spec:
                                                               type: array
                                                           type: object
                                                         weight:
-                                                          description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -3588,26 +3686,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     properties:
                                                       nodeSelectorTerms:
-                                                        description: Required. A list of node selector terms. The terms are ORed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A null or empty node selector term matches no objects.
                                                           properties:
                                                             matchExpressions:
-                                                              description: A list of node selector requirements by node's labels.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3617,18 +3713,17 @@ spec:
                                                                 type: object
                                                               type: array
                                                             matchFields:
-                                                              description: A list of node selector requirements by node's fields.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3644,32 +3739,30 @@ spec:
                                                     type: object
                                                 type: object
                                               podAffinity:
-                                                description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                       properties:
                                                         podAffinityTerm:
-                                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             labelSelector:
-                                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3681,35 +3774,34 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             matchLabelKeys:
-                                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             mismatchLabelKeys:
-                                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             namespaceSelector:
-                                                              description: A label query over the set of namespaces that the term applies to.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3721,22 +3813,22 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             namespaces:
-                                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             topologyKey:
-                                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                              description: As in a Pod.
                                                               type: string
                                                           required:
                                                           - topologyKey
                                                           type: object
                                                         weight:
-                                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -3745,26 +3837,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                       properties:
                                                         labelSelector:
-                                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3776,35 +3866,34 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         matchLabelKeys:
-                                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         mismatchLabelKeys:
-                                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         namespaceSelector:
-                                                          description: A label query over the set of namespaces that the term applies to.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3816,16 +3905,16 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         namespaces:
-                                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         topologyKey:
-                                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                          description: As in a Pod.
                                                           type: string
                                                       required:
                                                       - topologyKey
@@ -3833,32 +3922,30 @@ spec:
                                                     type: array
                                                 type: object
                                               podAntiAffinity:
-                                                description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                       properties:
                                                         podAffinityTerm:
-                                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             labelSelector:
-                                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3870,35 +3957,34 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             matchLabelKeys:
-                                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             mismatchLabelKeys:
-                                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             namespaceSelector:
-                                                              description: A label query over the set of namespaces that the term applies to.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3910,22 +3996,22 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             namespaces:
-                                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             topologyKey:
-                                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                              description: As in a Pod.
                                                               type: string
                                                           required:
                                                           - topologyKey
                                                           type: object
                                                         weight:
-                                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -3934,26 +4020,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                       properties:
                                                         labelSelector:
-                                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3965,35 +4049,34 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         matchLabelKeys:
-                                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         mismatchLabelKeys:
-                                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         namespaceSelector:
-                                                          description: A label query over the set of namespaces that the term applies to.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -4005,16 +4088,16 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         namespaces:
-                                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         topologyKey:
-                                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                          description: As in a Pod.
                                                           type: string
                                                       required:
                                                       - topologyKey
@@ -4119,8 +4202,6 @@ spec:
                                         nullable: true
                                         type: string
                                     type: object
-                                required:
-                                - cell
                                 type: object
                               maxItems: 20
                               type: array
@@ -4262,6 +4343,24 @@ spec:
                                       description: The backup volume of the source's shard.
                                       nullable: true
                                       properties:
+                                        encryptionKeySecretRef:
+                                          description: The key with which the backups are encrypted, if they are.
+                                          nullable: true
+                                          properties:
+                                            key:
+                                              description: Key in the Secret's data.
+                                              maxLength: 253
+                                              minLength: 1
+                                              type: string
+                                            name:
+                                              description: Name of the Secret.
+                                              maxLength: 253
+                                              minLength: 1
+                                              type: string
+                                          required:
+                                          - key
+                                          - name
+                                          type: object
                                         name:
                                           description: Name of the volume claim, in the same namespace.
                                           maxLength: 253
@@ -4329,6 +4428,26 @@ spec:
                                               minLength: 1
                                               type: string
                                           required:
+                                          - name
+                                          type: object
+                                        encryptionKeySecretRef:
+                                          description: |-
+                                            The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                                            It cannot be added, changed or removed later, except by a move to another location.
+                                          nullable: true
+                                          properties:
+                                            key:
+                                              description: Key in the Secret's data.
+                                              maxLength: 253
+                                              minLength: 1
+                                              type: string
+                                            name:
+                                              description: Name of the Secret.
+                                              maxLength: 253
+                                              minLength: 1
+                                              type: string
+                                          required:
+                                          - key
                                           - name
                                           type: object
                                         endpoint:
@@ -4496,6 +4615,16 @@ spec:
                               x-kubernetes-list-map-keys:
                               - name
                               x-kubernetes-list-type: map
+                            slotFailover:
+                              description: |-
+                                Lets logical replication slots with the option `failover` follow the primary. Needs PostgreSQL 17 and
+                                `workloadRevision` 8. A change restarts the instances. Default: false.
+                              nullable: true
+                              type: boolean
+                            storage:
+                              description: Size of the data volume of each instance, for example `10Gi`. With `instances`, it stands for one entry of `pools`.
+                              nullable: true
+                              x-kubernetes-int-or-string: true
                             tableGroups:
                               description: "The table groups and their shards: the full form. Set either this or `pools`."
                               items:
@@ -4526,7 +4655,7 @@ spec:
                                           description: A pool of the full form.
                                           properties:
                                             cell:
-                                              description: The cell that the pool runs in.
+                                              description: "The cell that the pool runs in. Default: the only one."
                                               maxLength: 63
                                               type: string
                                             dataVolumeClaimTemplate:
@@ -4534,7 +4663,7 @@ spec:
                                               nullable: true
                                               properties:
                                                 accessModes:
-                                                  description: Access modes of the volume, for example `ReadWriteOnce`.
+                                                  description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                                                   items:
                                                     description: Access mode of a volume.
                                                     enum:
@@ -4641,29 +4770,27 @@ spec:
                                                   nullable: true
                                                   properties:
                                                     nodeAffinity:
-                                                      description: Describes node affinity scheduling rules for the pod.
+                                                      description: As in a Pod.
                                                       properties:
                                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                          description: As in a Pod.
                                                           items:
-                                                            description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                                             properties:
                                                               preference:
-                                                                description: A node selector term, associated with the corresponding weight.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: A list of node selector requirements by node's labels.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: The label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: An array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4673,18 +4800,17 @@ spec:
                                                                       type: object
                                                                     type: array
                                                                   matchFields:
-                                                                    description: A list of node selector requirements by node's fields.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: The label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: An array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4695,7 +4821,7 @@ spec:
                                                                     type: array
                                                                 type: object
                                                               weight:
-                                                                description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                                                description: As in a Pod.
                                                                 format: int32
                                                                 type: integer
                                                             required:
@@ -4704,26 +4830,24 @@ spec:
                                                             type: object
                                                           type: array
                                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                                          description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                          description: As in a Pod.
                                                           properties:
                                                             nodeSelectorTerms:
-                                                              description: Required. A list of node selector terms. The terms are ORed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A null or empty node selector term matches no objects.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: A list of node selector requirements by node's labels.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: The label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: An array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4733,18 +4857,17 @@ spec:
                                                                       type: object
                                                                     type: array
                                                                   matchFields:
-                                                                    description: A list of node selector requirements by node's fields.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: The label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: An array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4760,32 +4883,30 @@ spec:
                                                           type: object
                                                       type: object
                                                     podAffinity:
-                                                      description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                                      description: As in a Pod.
                                                       properties:
                                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                          description: As in a Pod.
                                                           items:
-                                                            description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                             properties:
                                                               podAffinityTerm:
-                                                                description: Required. A pod affinity term, associated with the corresponding weight.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   labelSelector:
-                                                                    description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                                    description: As in a Pod.
                                                                     properties:
                                                                       matchExpressions:
-                                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                        description: As in a Pod.
                                                                         items:
-                                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                           properties:
                                                                             key:
-                                                                              description: key is the label key that the selector applies to.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             operator:
-                                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             values:
-                                                                              description: values is an array of string values.
+                                                                              description: As in a Pod.
                                                                               items:
                                                                                 type: string
                                                                               type: array
@@ -4797,35 +4918,34 @@ spec:
                                                                       matchLabels:
                                                                         additionalProperties:
                                                                           type: string
-                                                                        description: matchLabels is a map of {key,value} pairs.
+                                                                        description: As in a Pod.
                                                                         type: object
                                                                     type: object
                                                                   matchLabelKeys:
-                                                                    description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   mismatchLabelKeys:
-                                                                    description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   namespaceSelector:
-                                                                    description: A label query over the set of namespaces that the term applies to.
+                                                                    description: As in a Pod.
                                                                     properties:
                                                                       matchExpressions:
-                                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                        description: As in a Pod.
                                                                         items:
-                                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                           properties:
                                                                             key:
-                                                                              description: key is the label key that the selector applies to.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             operator:
-                                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             values:
-                                                                              description: values is an array of string values.
+                                                                              description: As in a Pod.
                                                                               items:
                                                                                 type: string
                                                                               type: array
@@ -4837,22 +4957,22 @@ spec:
                                                                       matchLabels:
                                                                         additionalProperties:
                                                                           type: string
-                                                                        description: matchLabels is a map of {key,value} pairs.
+                                                                        description: As in a Pod.
                                                                         type: object
                                                                     type: object
                                                                   namespaces:
-                                                                    description: namespaces specifies a static list of namespace names that the term applies to.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   topologyKey:
-                                                                    description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                 required:
                                                                 - topologyKey
                                                                 type: object
                                                               weight:
-                                                                description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                                description: As in a Pod.
                                                                 format: int32
                                                                 type: integer
                                                             required:
@@ -4861,26 +4981,24 @@ spec:
                                                             type: object
                                                           type: array
                                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                                          description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                          description: As in a Pod.
                                                           items:
-                                                            description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                             properties:
                                                               labelSelector:
-                                                                description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: key is the label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: values is an array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4892,35 +5010,34 @@ spec:
                                                                   matchLabels:
                                                                     additionalProperties:
                                                                       type: string
-                                                                    description: matchLabels is a map of {key,value} pairs.
+                                                                    description: As in a Pod.
                                                                     type: object
                                                                 type: object
                                                               matchLabelKeys:
-                                                                description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               mismatchLabelKeys:
-                                                                description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               namespaceSelector:
-                                                                description: A label query over the set of namespaces that the term applies to.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: key is the label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: values is an array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4932,16 +5049,16 @@ spec:
                                                                   matchLabels:
                                                                     additionalProperties:
                                                                       type: string
-                                                                    description: matchLabels is a map of {key,value} pairs.
+                                                                    description: As in a Pod.
                                                                     type: object
                                                                 type: object
                                                               namespaces:
-                                                                description: namespaces specifies a static list of namespace names that the term applies to.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               topologyKey:
-                                                                description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                                description: As in a Pod.
                                                                 type: string
                                                             required:
                                                             - topologyKey
@@ -4949,32 +5066,30 @@ spec:
                                                           type: array
                                                       type: object
                                                     podAntiAffinity:
-                                                      description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                                      description: As in a Pod.
                                                       properties:
                                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                          description: As in a Pod.
                                                           items:
-                                                            description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                             properties:
                                                               podAffinityTerm:
-                                                                description: Required. A pod affinity term, associated with the corresponding weight.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   labelSelector:
-                                                                    description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                                    description: As in a Pod.
                                                                     properties:
                                                                       matchExpressions:
-                                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                        description: As in a Pod.
                                                                         items:
-                                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                           properties:
                                                                             key:
-                                                                              description: key is the label key that the selector applies to.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             operator:
-                                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             values:
-                                                                              description: values is an array of string values.
+                                                                              description: As in a Pod.
                                                                               items:
                                                                                 type: string
                                                                               type: array
@@ -4986,35 +5101,34 @@ spec:
                                                                       matchLabels:
                                                                         additionalProperties:
                                                                           type: string
-                                                                        description: matchLabels is a map of {key,value} pairs.
+                                                                        description: As in a Pod.
                                                                         type: object
                                                                     type: object
                                                                   matchLabelKeys:
-                                                                    description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   mismatchLabelKeys:
-                                                                    description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   namespaceSelector:
-                                                                    description: A label query over the set of namespaces that the term applies to.
+                                                                    description: As in a Pod.
                                                                     properties:
                                                                       matchExpressions:
-                                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                        description: As in a Pod.
                                                                         items:
-                                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                           properties:
                                                                             key:
-                                                                              description: key is the label key that the selector applies to.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             operator:
-                                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             values:
-                                                                              description: values is an array of string values.
+                                                                              description: As in a Pod.
                                                                               items:
                                                                                 type: string
                                                                               type: array
@@ -5026,22 +5140,22 @@ spec:
                                                                       matchLabels:
                                                                         additionalProperties:
                                                                           type: string
-                                                                        description: matchLabels is a map of {key,value} pairs.
+                                                                        description: As in a Pod.
                                                                         type: object
                                                                     type: object
                                                                   namespaces:
-                                                                    description: namespaces specifies a static list of namespace names that the term applies to.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   topologyKey:
-                                                                    description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                 required:
                                                                 - topologyKey
                                                                 type: object
                                                               weight:
-                                                                description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                                description: As in a Pod.
                                                                 format: int32
                                                                 type: integer
                                                             required:
@@ -5050,26 +5164,24 @@ spec:
                                                             type: object
                                                           type: array
                                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                                          description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                          description: As in a Pod.
                                                           items:
-                                                            description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                             properties:
                                                               labelSelector:
-                                                                description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: key is the label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: values is an array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -5081,35 +5193,34 @@ spec:
                                                                   matchLabels:
                                                                     additionalProperties:
                                                                       type: string
-                                                                    description: matchLabels is a map of {key,value} pairs.
+                                                                    description: As in a Pod.
                                                                     type: object
                                                                 type: object
                                                               matchLabelKeys:
-                                                                description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               mismatchLabelKeys:
-                                                                description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               namespaceSelector:
-                                                                description: A label query over the set of namespaces that the term applies to.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: key is the label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: values is an array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -5121,16 +5232,16 @@ spec:
                                                                   matchLabels:
                                                                     additionalProperties:
                                                                       type: string
-                                                                    description: matchLabels is a map of {key,value} pairs.
+                                                                    description: As in a Pod.
                                                                     type: object
                                                                 type: object
                                                               namespaces:
-                                                                description: namespaces specifies a static list of namespace names that the term applies to.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               topologyKey:
-                                                                description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                                description: As in a Pod.
                                                                 type: string
                                                             required:
                                                             - topologyKey
@@ -5243,7 +5354,6 @@ spec:
                                               - readOnly
                                               type: string
                                           required:
-                                          - cell
                                           - type
                                           type: object
                                         maxItems: 20
@@ -5283,7 +5393,7 @@ spec:
                 nullable: true
                 type: string
               globalTopoServer:
-                description: "The topology server: an etcd through which the components of the cluster find each other."
+                description: "The topology server: an etcd through which the components of the cluster find each other. Default: a managed one."
                 properties:
                   external:
                     description: An existing etcd. If set, the operator creates none.
@@ -5333,11 +5443,11 @@ spec:
                     nullable: true
                     properties:
                       dataVolumeClaimTemplate:
-                        description: "The volume of each member. Default: 10Gi, `ReadWriteOnce`."
+                        description: "The volume of each member. Default: 10Gi, or 1Gi for a new cluster without `cells.templates`."
                         nullable: true
                         properties:
                           accessModes:
-                            description: Access modes of the volume, for example `ReadWriteOnce`.
+                            description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                             items:
                               description: Access mode of a volume.
                               enum:
@@ -5387,29 +5497,27 @@ spec:
                             nullable: true
                             properties:
                               nodeAffinity:
-                                description: Describes node affinity scheduling rules for the pod.
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                       properties:
                                         preference:
-                                          description: A node selector term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5419,18 +5527,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5441,7 +5548,7 @@ spec:
                                               type: array
                                           type: object
                                         weight:
-                                          description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -5450,26 +5557,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     properties:
                                       nodeSelectorTerms:
-                                        description: Required. A list of node selector terms. The terms are ORed.
+                                        description: As in a Pod.
                                         items:
-                                          description: A null or empty node selector term matches no objects.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5479,18 +5584,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5506,32 +5610,30 @@ spec:
                                     type: object
                                 type: object
                               podAffinity:
-                                description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -5543,35 +5645,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -5583,22 +5684,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -5607,26 +5708,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5638,35 +5737,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5678,16 +5776,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -5695,32 +5793,30 @@ spec:
                                     type: array
                                 type: object
                               podAntiAffinity:
-                                description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -5732,35 +5828,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -5772,22 +5867,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -5796,26 +5891,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5827,35 +5920,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5867,16 +5959,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -5940,7 +6032,7 @@ spec:
                         maxProperties: 64
                         type: object
                       replicas:
-                        description: "Members of etcd: 1, 3, 5 or 7. Default: 3."
+                        description: "Members of etcd: 1, 3, 5 or 7. Default: 3, or 1 for a new cluster of single instances without `cells.templates`."
                         enum:
                         - 1
                         - 3
@@ -5976,12 +6068,12 @@ spec:
                         type: string
                     type: object
                   rootPath:
-                    description: The key prefix of this cluster's topology, for example `/multigres/global`. Cannot be changed once there is data.
+                    description: |-
+                      The key prefix of this cluster's topology. Cannot be changed once there is data. Default, unless `external` is set:
+                      `/multigres/global`.
                     maxLength: 200
                     minLength: 1
                     type: string
-                required:
-                - rootPath
                 type: object
               imagePullPolicy:
                 description: "Image pull policy of all containers. Default: that of Kubernetes."
@@ -6249,29 +6341,27 @@ spec:
                             nullable: true
                             properties:
                               nodeAffinity:
-                                description: Describes node affinity scheduling rules for the pod.
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                       properties:
                                         preference:
-                                          description: A node selector term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6281,18 +6371,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6303,7 +6392,7 @@ spec:
                                               type: array
                                           type: object
                                         weight:
-                                          description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -6312,26 +6401,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     properties:
                                       nodeSelectorTerms:
-                                        description: Required. A list of node selector terms. The terms are ORed.
+                                        description: As in a Pod.
                                         items:
-                                          description: A null or empty node selector term matches no objects.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6341,18 +6428,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6368,32 +6454,30 @@ spec:
                                     type: object
                                 type: object
                               podAffinity:
-                                description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -6405,35 +6489,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -6445,22 +6528,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -6469,26 +6552,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6500,35 +6581,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6540,16 +6620,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -6557,32 +6637,30 @@ spec:
                                     type: array
                                 type: object
                               podAntiAffinity:
-                                description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -6594,35 +6672,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -6634,22 +6711,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -6658,26 +6735,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6689,35 +6764,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6729,16 +6803,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -6904,9 +6978,6 @@ spec:
                 minimum: 1.0
                 nullable: true
                 type: integer
-            required:
-            - cells
-            - globalTopoServer
             type: object
           status:
             default:
@@ -7125,6 +7196,12 @@ spec:
                       format: int32
                       minimum: 0.0
                       type: integer
+                    followingSlots:
+                      description: The logical slots of which each instance that can become the primary has a copy. See `slotFailover`.
+                      items:
+                        type: string
+                      maxItems: 100
+                      type: array
                     import:
                       description: Progress of `importFrom`.
                       nullable: true
@@ -7197,7 +7274,7 @@ spec:
                       - Unknown
                       type: string
                     logicalSlots:
-                      description: The logical replication slots of its primaries, at most 100. They are lost when another instance becomes the primary.
+                      description: The logical replication slots of its primaries, at most 100. A new primary has only the `followingSlots`.
                       items:
                         type: string
                       maxItems: 100
@@ -7341,7 +7418,7 @@ spec:
         x-kubernetes-validations:
         - fieldPath: .spec.globalTopoServer.rootPath
           message: "rootPath cannot be changed: the topology would be lost"
-          rule: self.spec.globalTopoServer.rootPath == oldSelf.spec.globalTopoServer.rootPath || has(oldSelf.status) && has(oldSelf.status.databases) && oldSelf.status.databases.all(name, has(oldSelf.status.databases[name].initialized) && oldSelf.status.databases[name].initialized == 'False')
+          rule: "!has(oldSelf.spec.globalTopoServer) || !has(oldSelf.spec.globalTopoServer.rootPath) || self.spec.globalTopoServer.rootPath == oldSelf.spec.globalTopoServer.rootPath || has(oldSelf.status) && has(oldSelf.status.databases) && oldSelf.status.databases.all(name, has(oldSelf.status.databases[name].initialized) && oldSelf.status.databases[name].initialized == 'False')"
         - fieldPath: .spec.databases.templates
           message: "shards cannot be changed: resharding is not implemented"
           rule: "!has(self.spec.databases) || !has(self.spec.databases.templates) || !has(oldSelf.spec.databases) || !has(oldSelf.spec.databases.templates) || self.spec.databases.templates.all(d, oldSelf.spec.databases.templates.all(o, o.name != d.name || !has(d.spec.tableGroups) || !has(o.spec.tableGroups) || d.spec.tableGroups.map(g, g.partitioning.shards) == o.spec.tableGroups.map(g, g.partitioning.shards) || d.spec.tableGroups.map(g, g.name) != o.spec.tableGroups.map(g, g.name) || has(oldSelf.status) && has(oldSelf.status.databases) && d.name in oldSelf.status.databases && has(oldSelf.status.databases[d.name].initialized) && oldSelf.status.databases[d.name].initialized == 'False'))"
@@ -7676,7 +7753,7 @@ spec:
                 description: The volume of each member.
                 properties:
                   accessModes:
-                    description: Access modes of the volume, for example `ReadWriteOnce`.
+                    description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                     items:
                       description: Access mode of a volume.
                       enum:
@@ -7746,29 +7823,27 @@ spec:
                     nullable: true
                     properties:
                       nodeAffinity:
-                        description: Describes node affinity scheduling rules for the pod.
+                        description: As in a Pod.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                            description: As in a Pod.
                             items:
-                              description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                               properties:
                                 preference:
-                                  description: A node selector term, associated with the corresponding weight.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: A list of node selector requirements by node's labels.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -7778,18 +7853,17 @@ spec:
                                         type: object
                                       type: array
                                     matchFields:
-                                      description: A list of node selector requirements by node's fields.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -7800,7 +7874,7 @@ spec:
                                       type: array
                                   type: object
                                 weight:
-                                  description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                  description: As in a Pod.
                                   format: int32
                                   type: integer
                               required:
@@ -7809,26 +7883,24 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                            description: As in a Pod.
                             properties:
                               nodeSelectorTerms:
-                                description: Required. A list of node selector terms. The terms are ORed.
+                                description: As in a Pod.
                                 items:
-                                  description: A null or empty node selector term matches no objects.
                                   properties:
                                     matchExpressions:
-                                      description: A list of node selector requirements by node's labels.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -7838,18 +7910,17 @@ spec:
                                         type: object
                                       type: array
                                     matchFields:
-                                      description: A list of node selector requirements by node's fields.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -7865,32 +7936,30 @@ spec:
                             type: object
                         type: object
                       podAffinity:
-                        description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                        description: As in a Pod.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                            description: As in a Pod.
                             items:
-                              description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                               properties:
                                 podAffinityTerm:
-                                  description: Required. A pod affinity term, associated with the corresponding weight.
+                                  description: As in a Pod.
                                   properties:
                                     labelSelector:
-                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -7902,35 +7971,34 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     mismatchLabelKeys:
-                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     namespaceSelector:
-                                      description: A label query over the set of namespaces that the term applies to.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -7942,22 +8010,22 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: namespaces specifies a static list of namespace names that the term applies to.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     topologyKey:
-                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                      description: As in a Pod.
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                  description: As in a Pod.
                                   format: int32
                                   type: integer
                               required:
@@ -7966,26 +8034,24 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                            description: As in a Pod.
                             items:
-                              description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                               properties:
                                 labelSelector:
-                                  description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -7997,35 +8063,34 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 mismatchLabelKeys:
-                                  description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 namespaceSelector:
-                                  description: A label query over the set of namespaces that the term applies to.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -8037,16 +8102,16 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: namespaces specifies a static list of namespace names that the term applies to.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 topologyKey:
-                                  description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                  description: As in a Pod.
                                   type: string
                               required:
                               - topologyKey
@@ -8054,32 +8119,30 @@ spec:
                             type: array
                         type: object
                       podAntiAffinity:
-                        description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                        description: As in a Pod.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                            description: As in a Pod.
                             items:
-                              description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                               properties:
                                 podAffinityTerm:
-                                  description: Required. A pod affinity term, associated with the corresponding weight.
+                                  description: As in a Pod.
                                   properties:
                                     labelSelector:
-                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -8091,35 +8154,34 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     mismatchLabelKeys:
-                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     namespaceSelector:
-                                      description: A label query over the set of namespaces that the term applies to.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -8131,22 +8193,22 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: namespaces specifies a static list of namespace names that the term applies to.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     topologyKey:
-                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                      description: As in a Pod.
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                  description: As in a Pod.
                                   format: int32
                                   type: integer
                               required:
@@ -8155,26 +8217,24 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                            description: As in a Pod.
                             items:
-                              description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                               properties:
                                 labelSelector:
-                                  description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -8186,35 +8246,34 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 mismatchLabelKeys:
-                                  description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 namespaceSelector:
-                                  description: A label query over the set of namespaces that the term applies to.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -8226,16 +8285,16 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: namespaces specifies a static list of namespace names that the term applies to.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 topologyKey:
-                                  description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                  description: As in a Pod.
                                   type: string
                               required:
                               - topologyKey
@@ -8807,29 +8866,27 @@ spec:
                     nullable: true
                     properties:
                       nodeAffinity:
-                        description: Describes node affinity scheduling rules for the pod.
+                        description: As in a Pod.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                            description: As in a Pod.
                             items:
-                              description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                               properties:
                                 preference:
-                                  description: A node selector term, associated with the corresponding weight.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: A list of node selector requirements by node's labels.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -8839,18 +8896,17 @@ spec:
                                         type: object
                                       type: array
                                     matchFields:
-                                      description: A list of node selector requirements by node's fields.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -8861,7 +8917,7 @@ spec:
                                       type: array
                                   type: object
                                 weight:
-                                  description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                  description: As in a Pod.
                                   format: int32
                                   type: integer
                               required:
@@ -8870,26 +8926,24 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                            description: As in a Pod.
                             properties:
                               nodeSelectorTerms:
-                                description: Required. A list of node selector terms. The terms are ORed.
+                                description: As in a Pod.
                                 items:
-                                  description: A null or empty node selector term matches no objects.
                                   properties:
                                     matchExpressions:
-                                      description: A list of node selector requirements by node's labels.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -8899,18 +8953,17 @@ spec:
                                         type: object
                                       type: array
                                     matchFields:
-                                      description: A list of node selector requirements by node's fields.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -8926,32 +8979,30 @@ spec:
                             type: object
                         type: object
                       podAffinity:
-                        description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                        description: As in a Pod.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                            description: As in a Pod.
                             items:
-                              description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                               properties:
                                 podAffinityTerm:
-                                  description: Required. A pod affinity term, associated with the corresponding weight.
+                                  description: As in a Pod.
                                   properties:
                                     labelSelector:
-                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -8963,35 +9014,34 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     mismatchLabelKeys:
-                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     namespaceSelector:
-                                      description: A label query over the set of namespaces that the term applies to.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -9003,22 +9053,22 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: namespaces specifies a static list of namespace names that the term applies to.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     topologyKey:
-                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                      description: As in a Pod.
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                  description: As in a Pod.
                                   format: int32
                                   type: integer
                               required:
@@ -9027,26 +9077,24 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                            description: As in a Pod.
                             items:
-                              description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                               properties:
                                 labelSelector:
-                                  description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -9058,35 +9106,34 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 mismatchLabelKeys:
-                                  description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 namespaceSelector:
-                                  description: A label query over the set of namespaces that the term applies to.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -9098,16 +9145,16 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: namespaces specifies a static list of namespace names that the term applies to.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 topologyKey:
-                                  description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                  description: As in a Pod.
                                   type: string
                               required:
                               - topologyKey
@@ -9115,32 +9162,30 @@ spec:
                             type: array
                         type: object
                       podAntiAffinity:
-                        description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                        description: As in a Pod.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                            description: As in a Pod.
                             items:
-                              description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                               properties:
                                 podAffinityTerm:
-                                  description: Required. A pod affinity term, associated with the corresponding weight.
+                                  description: As in a Pod.
                                   properties:
                                     labelSelector:
-                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -9152,35 +9197,34 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     mismatchLabelKeys:
-                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     namespaceSelector:
-                                      description: A label query over the set of namespaces that the term applies to.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -9192,22 +9236,22 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: namespaces specifies a static list of namespace names that the term applies to.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     topologyKey:
-                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                      description: As in a Pod.
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                  description: As in a Pod.
                                   format: int32
                                   type: integer
                               required:
@@ -9216,26 +9260,24 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                            description: As in a Pod.
                             items:
-                              description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                               properties:
                                 labelSelector:
-                                  description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -9247,35 +9289,34 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 mismatchLabelKeys:
-                                  description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 namespaceSelector:
-                                  description: A label query over the set of namespaces that the term applies to.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -9287,16 +9328,16 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: namespaces specifies a static list of namespace names that the term applies to.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 topologyKey:
-                                  description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                  description: As in a Pod.
                                   type: string
                               required:
                               - topologyKey
@@ -9813,29 +9854,27 @@ spec:
                           nullable: true
                           properties:
                             nodeAffinity:
-                              description: Describes node affinity scheduling rules for the pod.
+                              description: As in a Pod.
                               properties:
                                 preferredDuringSchedulingIgnoredDuringExecution:
-                                  description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                  description: As in a Pod.
                                   items:
-                                    description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                     properties:
                                       preference:
-                                        description: A node selector term, associated with the corresponding weight.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: A list of node selector requirements by node's labels.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -9845,18 +9884,17 @@ spec:
                                               type: object
                                             type: array
                                           matchFields:
-                                            description: A list of node selector requirements by node's fields.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -9867,7 +9905,7 @@ spec:
                                             type: array
                                         type: object
                                       weight:
-                                        description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                        description: As in a Pod.
                                         format: int32
                                         type: integer
                                     required:
@@ -9876,26 +9914,24 @@ spec:
                                     type: object
                                   type: array
                                 requiredDuringSchedulingIgnoredDuringExecution:
-                                  description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                  description: As in a Pod.
                                   properties:
                                     nodeSelectorTerms:
-                                      description: Required. A list of node selector terms. The terms are ORed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A null or empty node selector term matches no objects.
                                         properties:
                                           matchExpressions:
-                                            description: A list of node selector requirements by node's labels.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -9905,18 +9941,17 @@ spec:
                                               type: object
                                             type: array
                                           matchFields:
-                                            description: A list of node selector requirements by node's fields.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -9932,32 +9967,30 @@ spec:
                                   type: object
                               type: object
                             podAffinity:
-                              description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                              description: As in a Pod.
                               properties:
                                 preferredDuringSchedulingIgnoredDuringExecution:
-                                  description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                  description: As in a Pod.
                                   items:
-                                    description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                     properties:
                                       podAffinityTerm:
-                                        description: Required. A pod affinity term, associated with the corresponding weight.
+                                        description: As in a Pod.
                                         properties:
                                           labelSelector:
-                                            description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -9969,35 +10002,34 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           matchLabelKeys:
-                                            description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           mismatchLabelKeys:
-                                            description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           namespaceSelector:
-                                            description: A label query over the set of namespaces that the term applies to.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -10009,22 +10041,22 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           namespaces:
-                                            description: namespaces specifies a static list of namespace names that the term applies to.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           topologyKey:
-                                            description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                            description: As in a Pod.
                                             type: string
                                         required:
                                         - topologyKey
                                         type: object
                                       weight:
-                                        description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                        description: As in a Pod.
                                         format: int32
                                         type: integer
                                     required:
@@ -10033,26 +10065,24 @@ spec:
                                     type: object
                                   type: array
                                 requiredDuringSchedulingIgnoredDuringExecution:
-                                  description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                  description: As in a Pod.
                                   items:
-                                    description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                     properties:
                                       labelSelector:
-                                        description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -10064,35 +10094,34 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       matchLabelKeys:
-                                        description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       mismatchLabelKeys:
-                                        description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       namespaceSelector:
-                                        description: A label query over the set of namespaces that the term applies to.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -10104,16 +10133,16 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       namespaces:
-                                        description: namespaces specifies a static list of namespace names that the term applies to.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       topologyKey:
-                                        description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                        description: As in a Pod.
                                         type: string
                                     required:
                                     - topologyKey
@@ -10121,32 +10150,30 @@ spec:
                                   type: array
                               type: object
                             podAntiAffinity:
-                              description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                              description: As in a Pod.
                               properties:
                                 preferredDuringSchedulingIgnoredDuringExecution:
-                                  description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                  description: As in a Pod.
                                   items:
-                                    description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                     properties:
                                       podAffinityTerm:
-                                        description: Required. A pod affinity term, associated with the corresponding weight.
+                                        description: As in a Pod.
                                         properties:
                                           labelSelector:
-                                            description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -10158,35 +10185,34 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           matchLabelKeys:
-                                            description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           mismatchLabelKeys:
-                                            description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           namespaceSelector:
-                                            description: A label query over the set of namespaces that the term applies to.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -10198,22 +10224,22 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           namespaces:
-                                            description: namespaces specifies a static list of namespace names that the term applies to.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           topologyKey:
-                                            description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                            description: As in a Pod.
                                             type: string
                                         required:
                                         - topologyKey
                                         type: object
                                       weight:
-                                        description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                        description: As in a Pod.
                                         format: int32
                                         type: integer
                                     required:
@@ -10222,26 +10248,24 @@ spec:
                                     type: object
                                   type: array
                                 requiredDuringSchedulingIgnoredDuringExecution:
-                                  description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                  description: As in a Pod.
                                   items:
-                                    description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                     properties:
                                       labelSelector:
-                                        description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -10253,35 +10277,34 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       matchLabelKeys:
-                                        description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       mismatchLabelKeys:
-                                        description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       namespaceSelector:
-                                        description: A label query over the set of namespaces that the term applies to.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -10293,16 +10316,16 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       namespaces:
-                                        description: namespaces specifies a static list of namespace names that the term applies to.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       topologyKey:
-                                        description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                        description: As in a Pod.
                                         type: string
                                     required:
                                     - topologyKey
@@ -11095,29 +11118,27 @@ spec:
                     nullable: true
                     properties:
                       nodeAffinity:
-                        description: Describes node affinity scheduling rules for the pod.
+                        description: As in a Pod.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                            description: As in a Pod.
                             items:
-                              description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                               properties:
                                 preference:
-                                  description: A node selector term, associated with the corresponding weight.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: A list of node selector requirements by node's labels.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -11127,18 +11148,17 @@ spec:
                                         type: object
                                       type: array
                                     matchFields:
-                                      description: A list of node selector requirements by node's fields.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -11149,7 +11169,7 @@ spec:
                                       type: array
                                   type: object
                                 weight:
-                                  description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                  description: As in a Pod.
                                   format: int32
                                   type: integer
                               required:
@@ -11158,26 +11178,24 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                            description: As in a Pod.
                             properties:
                               nodeSelectorTerms:
-                                description: Required. A list of node selector terms. The terms are ORed.
+                                description: As in a Pod.
                                 items:
-                                  description: A null or empty node selector term matches no objects.
                                   properties:
                                     matchExpressions:
-                                      description: A list of node selector requirements by node's labels.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -11187,18 +11205,17 @@ spec:
                                         type: object
                                       type: array
                                     matchFields:
-                                      description: A list of node selector requirements by node's fields.
+                                      description: As in a Pod.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: An array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -11214,32 +11231,30 @@ spec:
                             type: object
                         type: object
                       podAffinity:
-                        description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                        description: As in a Pod.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                            description: As in a Pod.
                             items:
-                              description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                               properties:
                                 podAffinityTerm:
-                                  description: Required. A pod affinity term, associated with the corresponding weight.
+                                  description: As in a Pod.
                                   properties:
                                     labelSelector:
-                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -11251,35 +11266,34 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     mismatchLabelKeys:
-                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     namespaceSelector:
-                                      description: A label query over the set of namespaces that the term applies to.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -11291,22 +11305,22 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: namespaces specifies a static list of namespace names that the term applies to.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     topologyKey:
-                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                      description: As in a Pod.
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                  description: As in a Pod.
                                   format: int32
                                   type: integer
                               required:
@@ -11315,26 +11329,24 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                            description: As in a Pod.
                             items:
-                              description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                               properties:
                                 labelSelector:
-                                  description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -11346,35 +11358,34 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 mismatchLabelKeys:
-                                  description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 namespaceSelector:
-                                  description: A label query over the set of namespaces that the term applies to.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -11386,16 +11397,16 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: namespaces specifies a static list of namespace names that the term applies to.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 topologyKey:
-                                  description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                  description: As in a Pod.
                                   type: string
                               required:
                               - topologyKey
@@ -11403,32 +11414,30 @@ spec:
                             type: array
                         type: object
                       podAntiAffinity:
-                        description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                        description: As in a Pod.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                            description: As in a Pod.
                             items:
-                              description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                               properties:
                                 podAffinityTerm:
-                                  description: Required. A pod affinity term, associated with the corresponding weight.
+                                  description: As in a Pod.
                                   properties:
                                     labelSelector:
-                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -11440,35 +11449,34 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     mismatchLabelKeys:
-                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     namespaceSelector:
-                                      description: A label query over the set of namespaces that the term applies to.
+                                      description: As in a Pod.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in a Pod.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in a Pod.
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in a Pod.
                                                 type: string
                                               values:
-                                                description: values is an array of string values.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
@@ -11480,22 +11488,22 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs.
+                                          description: As in a Pod.
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: namespaces specifies a static list of namespace names that the term applies to.
+                                      description: As in a Pod.
                                       items:
                                         type: string
                                       type: array
                                     topologyKey:
-                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                      description: As in a Pod.
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                  description: As in a Pod.
                                   format: int32
                                   type: integer
                               required:
@@ -11504,26 +11512,24 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                            description: As in a Pod.
                             items:
-                              description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                               properties:
                                 labelSelector:
-                                  description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -11535,35 +11541,34 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 mismatchLabelKeys:
-                                  description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 namespaceSelector:
-                                  description: A label query over the set of namespaces that the term applies to.
+                                  description: As in a Pod.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in a Pod.
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in a Pod.
                                             type: string
                                           values:
-                                            description: values is an array of string values.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
@@ -11575,16 +11580,16 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs.
+                                      description: As in a Pod.
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: namespaces specifies a static list of namespace names that the term applies to.
+                                  description: As in a Pod.
                                   items:
                                     type: string
                                   type: array
                                 topologyKey:
-                                  description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                  description: As in a Pod.
                                   type: string
                               required:
                               - topologyKey
@@ -12214,14 +12219,46 @@ spec:
                     - cron
                     type: object
                   filesystem:
-                    description: A volume that all poolers of a shard share. Cannot be combined with `s3`.
+                    description: A volume for each shard. Cannot be combined with `s3`.
                     nullable: true
                     properties:
+                      encryptionKeySecretRef:
+                        description: |-
+                          The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                          It cannot be added, changed or removed later, except by a move to another location.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                      name:
+                        description: A part of the name of the claim. With another one, the backups move to a new volume, which may have another class.
+                        maxLength: 20
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      server:
+                        description: |-
+                          Lets a pod of its own serve the volume to the instances, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8.
+                          Default: false, or true if the claim has no `accessModes`. A single instance mounts its volume itself.
+                        nullable: true
+                        type: boolean
                       volumeClaimTemplate:
-                        description: The claim of the volume. `ReadWriteMany`, unless all poolers of a shard share a node.
+                        description: The claim of the volume. Without `server`, it is `ReadWriteMany`, unless all instances of a shard share a node.
                         properties:
                           accessModes:
-                            description: Access modes of the volume, for example `ReadWriteOnce`.
+                            description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                             items:
                               description: Access mode of a volume.
                               enum:
@@ -12257,6 +12294,15 @@ spec:
                             type: string
                         type: object
                     type: object
+                  ifExists:
+                    description: |-
+                      `Restore`: a database without volumes first looks at its location. If that has backups, it comes back with all that is
+                      archived, and goes on there. Needs `workloadRevision` 8. Default: `Refuse`, with which a bucket must be empty.
+                    enum:
+                    - Refuse
+                    - Restore
+                    nullable: true
+                    type: string
                   retention:
                     description: Number of backups that are kept.
                     nullable: true
@@ -12338,6 +12384,26 @@ spec:
                         required:
                         - name
                         type: object
+                      encryptionKeySecretRef:
+                        description: |-
+                          The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                          It cannot be added, changed or removed later, except by a move to another location.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
                       endpoint:
                         description: "URL of an S3-compatible service, without a path. Default: AWS."
                         maxLength: 253
@@ -12400,6 +12466,14 @@ spec:
                     maxItems: 16
                     nullable: true
                     type: array
+                  takeOverFrom:
+                    description: |-
+                      The mark of another cluster, from which this one takes its prefix in the bucket. Stop that cluster first. The
+                      status names the mark; see docs/disasters.md.
+                    maxLength: 200
+                    minLength: 1
+                    nullable: true
+                    type: string
                 type: object
               cluster:
                 description: The cluster that this belongs to.
@@ -12651,6 +12725,9 @@ spec:
                     type: array
                   tls:
                     description: True if the gateway requires TLS. The connection Secrets then have the `sslmode` `require`.
+                    type: boolean
+                  withoutGateway:
+                    description: True if no gateway runs, because none is needed. The connection Secrets then name none.
                     type: boolean
                 required:
                 - host
@@ -13413,7 +13490,7 @@ spec:
                       description: The data volume of each instance.
                       properties:
                         accessModes:
-                          description: Access modes of the volume, for example `ReadWriteOnce`.
+                          description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                           items:
                             description: Access mode of a volume.
                             enum:
@@ -13495,29 +13572,27 @@ spec:
                           nullable: true
                           properties:
                             nodeAffinity:
-                              description: Describes node affinity scheduling rules for the pod.
+                              description: As in a Pod.
                               properties:
                                 preferredDuringSchedulingIgnoredDuringExecution:
-                                  description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                  description: As in a Pod.
                                   items:
-                                    description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                     properties:
                                       preference:
-                                        description: A node selector term, associated with the corresponding weight.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: A list of node selector requirements by node's labels.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -13527,18 +13602,17 @@ spec:
                                               type: object
                                             type: array
                                           matchFields:
-                                            description: A list of node selector requirements by node's fields.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -13549,7 +13623,7 @@ spec:
                                             type: array
                                         type: object
                                       weight:
-                                        description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                        description: As in a Pod.
                                         format: int32
                                         type: integer
                                     required:
@@ -13558,26 +13632,24 @@ spec:
                                     type: object
                                   type: array
                                 requiredDuringSchedulingIgnoredDuringExecution:
-                                  description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                  description: As in a Pod.
                                   properties:
                                     nodeSelectorTerms:
-                                      description: Required. A list of node selector terms. The terms are ORed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A null or empty node selector term matches no objects.
                                         properties:
                                           matchExpressions:
-                                            description: A list of node selector requirements by node's labels.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -13587,18 +13659,17 @@ spec:
                                               type: object
                                             type: array
                                           matchFields:
-                                            description: A list of node selector requirements by node's fields.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -13614,32 +13685,30 @@ spec:
                                   type: object
                               type: object
                             podAffinity:
-                              description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                              description: As in a Pod.
                               properties:
                                 preferredDuringSchedulingIgnoredDuringExecution:
-                                  description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                  description: As in a Pod.
                                   items:
-                                    description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                     properties:
                                       podAffinityTerm:
-                                        description: Required. A pod affinity term, associated with the corresponding weight.
+                                        description: As in a Pod.
                                         properties:
                                           labelSelector:
-                                            description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -13651,35 +13720,34 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           matchLabelKeys:
-                                            description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           mismatchLabelKeys:
-                                            description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           namespaceSelector:
-                                            description: A label query over the set of namespaces that the term applies to.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -13691,22 +13759,22 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           namespaces:
-                                            description: namespaces specifies a static list of namespace names that the term applies to.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           topologyKey:
-                                            description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                            description: As in a Pod.
                                             type: string
                                         required:
                                         - topologyKey
                                         type: object
                                       weight:
-                                        description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                        description: As in a Pod.
                                         format: int32
                                         type: integer
                                     required:
@@ -13715,26 +13783,24 @@ spec:
                                     type: object
                                   type: array
                                 requiredDuringSchedulingIgnoredDuringExecution:
-                                  description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                  description: As in a Pod.
                                   items:
-                                    description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                     properties:
                                       labelSelector:
-                                        description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -13746,35 +13812,34 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       matchLabelKeys:
-                                        description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       mismatchLabelKeys:
-                                        description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       namespaceSelector:
-                                        description: A label query over the set of namespaces that the term applies to.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -13786,16 +13851,16 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       namespaces:
-                                        description: namespaces specifies a static list of namespace names that the term applies to.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       topologyKey:
-                                        description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                        description: As in a Pod.
                                         type: string
                                     required:
                                     - topologyKey
@@ -13803,32 +13868,30 @@ spec:
                                   type: array
                               type: object
                             podAntiAffinity:
-                              description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                              description: As in a Pod.
                               properties:
                                 preferredDuringSchedulingIgnoredDuringExecution:
-                                  description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                  description: As in a Pod.
                                   items:
-                                    description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                     properties:
                                       podAffinityTerm:
-                                        description: Required. A pod affinity term, associated with the corresponding weight.
+                                        description: As in a Pod.
                                         properties:
                                           labelSelector:
-                                            description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -13840,35 +13903,34 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           matchLabelKeys:
-                                            description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           mismatchLabelKeys:
-                                            description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           namespaceSelector:
-                                            description: A label query over the set of namespaces that the term applies to.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -13880,22 +13942,22 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           namespaces:
-                                            description: namespaces specifies a static list of namespace names that the term applies to.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           topologyKey:
-                                            description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                            description: As in a Pod.
                                             type: string
                                         required:
                                         - topologyKey
                                         type: object
                                       weight:
-                                        description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                        description: As in a Pod.
                                         format: int32
                                         type: integer
                                     required:
@@ -13904,26 +13966,24 @@ spec:
                                     type: object
                                   type: array
                                 requiredDuringSchedulingIgnoredDuringExecution:
-                                  description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                  description: As in a Pod.
                                   items:
-                                    description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                     properties:
                                       labelSelector:
-                                        description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -13935,35 +13995,34 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       matchLabelKeys:
-                                        description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       mismatchLabelKeys:
-                                        description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       namespaceSelector:
-                                        description: A label query over the set of namespaces that the term applies to.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -13975,16 +14034,16 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       namespaces:
-                                        description: namespaces specifies a static list of namespace names that the term applies to.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       topologyKey:
-                                        description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                        description: As in a Pod.
                                         type: string
                                     required:
                                     - topologyKey
@@ -14089,6 +14148,9 @@ spec:
                       minLength: 1
                       nullable: true
                       type: string
+                    slotFailover:
+                      description: Keeps copies of the logical replication slots with the option `failover`. Set it in all pools that vote, or in none.
+                      type: boolean
                     type:
                       description: |-
                         `replica`: its instances can become the primary. `readOnly`: they only serve reads, and do not count for
@@ -14221,6 +14283,24 @@ spec:
                         description: The backup volume of the source's shard.
                         nullable: true
                         properties:
+                          encryptionKeySecretRef:
+                            description: The key with which the backups are encrypted, if they are.
+                            nullable: true
+                            properties:
+                              key:
+                                description: Key in the Secret's data.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                            required:
+                            - key
+                            - name
+                            type: object
                           name:
                             description: Name of the volume claim, in the same namespace.
                             maxLength: 253
@@ -14288,6 +14368,26 @@ spec:
                                 minLength: 1
                                 type: string
                             required:
+                            - name
+                            type: object
+                          encryptionKeySecretRef:
+                            description: |-
+                              The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                              It cannot be added, changed or removed later, except by a move to another location.
+                            nullable: true
+                            properties:
+                              key:
+                                description: Key in the Secret's data.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                            required:
+                            - key
                             - name
                             type: object
                           endpoint:
@@ -14597,6 +14697,12 @@ spec:
                 format: int32
                 minimum: 0.0
                 type: integer
+              followingSlots:
+                description: The logical slots of which each instance that can become the primary has a copy. See `slotFailover`.
+                items:
+                  type: string
+                maxItems: 100
+                type: array
               grownVolumes:
                 additionalProperties:
                   x-kubernetes-int-or-string: true
@@ -14694,7 +14800,7 @@ spec:
                     type: string
                 type: object
               logicalSlots:
-                description: The logical replication slots of the primary, at most 100. They are lost when another instance becomes the primary.
+                description: The logical replication slots of the primary, at most 100. A new primary has only the `followingSlots`.
                 items:
                   type: string
                 maxItems: 100
@@ -14746,6 +14852,24 @@ spec:
                     description: The backup volume of the source's shard.
                     nullable: true
                     properties:
+                      encryptionKeySecretRef:
+                        description: The key with which the backups are encrypted, if they are.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
                       name:
                         description: Name of the volume claim, in the same namespace.
                         maxLength: 253
@@ -14813,6 +14937,26 @@ spec:
                             minLength: 1
                             type: string
                         required:
+                        - name
+                        type: object
+                      encryptionKeySecretRef:
+                        description: |-
+                          The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                          It cannot be added, changed or removed later, except by a move to another location.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
                         - name
                         type: object
                       endpoint:
@@ -14895,7 +15039,7 @@ spec:
                   description: The use of an instance's data volume. It is updated when it has changed by five percent.
                   properties:
                     heldBy:
-                      description: "What keeps WAL in a twentieth of the volume or more: `the archive`, or `slot NAME`."
+                      description: "The holder of WAL that fills a twentieth of the volume or more: `the archive`, or `slot NAME`."
                       nullable: true
                       type: string
                     sizeBytes:

@@ -130,6 +130,11 @@ pub fn role_connection(cluster: &str, database: &str, role: &str) -> String {
     base(&[cluster, database, role]) + "-connection"
 }
 
+/// Name of the Secret that keeps the generated passwords of a database's roles for as long as its data.
+pub fn role_passwords(cluster: &str, database: &str) -> String {
+    base(&[cluster, database]) + "-passwords"
+}
+
 /// Name of the ConfigMap with the shard map of a database.
 pub fn shard_map(cluster: &str, database: &str) -> String {
     base(&[cluster, database]) + "-shards"
@@ -293,6 +298,11 @@ impl Shard<'_> {
     /// Name of the Job that tests the newest backup, and of its claim.
     pub fn drill(&self) -> String {
         self.name() + "-drill"
+    }
+
+    /// Name of the Job and the volume with which the shard comes back from its own backups.
+    pub fn recovery(&self) -> String {
+        self.name() + "-recover"
     }
 
     /// Name of a pool's StatefulSet.

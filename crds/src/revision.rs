@@ -126,6 +126,8 @@ pub enum Feature {
     BackupServer,
     /// A new cluster copies pgctld into each image that is not named after it.
     CopiedPgctld,
+    /// A database can come back from its own backups, which may be encrypted, and its superuser can get a new password.
+    Disasters,
 }
 
 impl Feature {
@@ -176,7 +178,8 @@ impl Feature {
             | Self::Reload
             | Self::SlotFailover
             | Self::BackupServer
-            | Self::CopiedPgctld => REVISION_8,
+            | Self::CopiedPgctld
+            | Self::Disasters => REVISION_8,
         }
     }
 

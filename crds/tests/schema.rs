@@ -45,6 +45,17 @@ fn every_field_is_described() {
     }
 }
 
+#[test]
+fn no_field_has_the_spelling_of_rust() {
+    for crd in schema::crds() {
+        schema::visit(&mut root(&crd), &mut |schema| {
+            for (name, _) in schema.properties.iter().flatten() {
+                assert!(!name.contains('_'), "{}: {name}", crd.spec.names.kind);
+            }
+        });
+    }
+}
+
 /// The last sentence of a field often names its default.
 #[test]
 fn only_descriptions_of_kubernetes_types_are_shortened() {

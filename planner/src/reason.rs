@@ -228,6 +228,8 @@ pub enum Reason {
     ParametersOverridden,
     /// The instances reload changed parameters or rules for logins: the standbys first, and only while a primary serves.
     Reloading,
+    /// A database with `ifExists: Restore` has found its location empty, so it is a new one.
+    NoBackups,
     /// A planned handover waits up to three minutes for copies of logical slots. Their consumers must be running.
     AwaitingSlots,
     /// An instance refuses a changed parameter or rule for logins, so all that have not reloaded keep the former ones. Correct

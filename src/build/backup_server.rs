@@ -5,12 +5,12 @@ use k8s_openapi::api::core::v1::{Container, PodTemplateSpec, WeightedPodAffinity
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelectorRequirement;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::resolve::default_values;
-use multigres_crds::v1alpha1::{MultiShardSpec, ResourceRequirements, ShardPool, StringMap};
+use multigres_crds::v1alpha1::{MultiShardSpec, ResourceRequirements, ShardPool};
 
 use super::container::{container, port};
 use super::instance::parameters::CONFIGURATION_PATH;
 use super::instance::pgbackrest;
-use super::job::annotations_of_others;
+use super::job::{annotations_of_others, apart};
 use super::object::{metadata, selector, service, service_port};
 use super::pod::{Pod, beside};
 use super::ports::{PGBACKREST, PGBACKREST_OF_POOLERS};
@@ -70,14 +70,14 @@ fn template(
         ..container(name, image, &resources)
     };
     let images = [pool.pgctld_image.as_ref().unwrap_or(&pool.postgres.image), &pool.multi_pooler.image];
-    // Instances that avoid each other may take all nodes. This pod must not count as one of them.
-    let mut placement = pool.placement.as_deref().cloned();
-    let affinity = placement.as_mut().and_then(|placement| placement.affinity.as_mut());
-    let is_avoided = affinity.is_some_and(|affinity| affinity.pod_anti_affinity.take().is_some());
+    let nodes =
+        |pool: &ShardPool| pool.placement.as_ref().map(|it| (it.node_selector.clone(), it.affinity.clone()));
+    let (placement, custom_labels) =
+        apart(pool, shard.voting_pools().all(|other| nodes(other) == nodes(pool)));
     let pod = Pod {
         settings: &shard.pods,
         placement: placement.as_ref(),
-        custom_labels: if is_avoided { &StringMap::new() } else { &pool.pod_labels },
+        custom_labels: &custom_labels,
         custom_annotations: &annotations_of_others(pool),
         service_account: pool.service_account_name.as_ref(),
         sidecars: Vec::new(),

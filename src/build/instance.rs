@@ -23,5 +23,6 @@ pub mod reload;
 pub mod scripts;
 pub mod server_log;
 pub mod single;
+mod spare_keys;
 pub mod user_name;
 pub mod wrapped;

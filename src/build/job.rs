@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::{Container, PodAffinity, Volume, VolumeMount, We
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_crds::labels::{self, Component, Labels};
-use multigres_crds::v1alpha1::{MultiShard, ShardPool, StringMap};
+use multigres_crds::v1alpha1::{MultiShard, Placement, ShardPool, StringMap};
 
 use super::container::container;
 use super::instance::{own_image, user_name};
@@ -90,10 +90,15 @@ impl<'a> Work<'a> {
     ) -> Manifest {
         volumes.extend(own_image::volume(self.pool));
         let annotations = annotations_of_others(self.pool);
+        let (placement, custom_labels) = if near.is_some_and(|near| near.contains_key(labels::REPOSITORY)) {
+            apart(self.pool, false)
+        } else {
+            (self.pool.placement.as_deref().cloned(), self.pool.pod_labels.clone())
+        };
         let pod = Pod {
             settings: &self.shard.spec.pods,
-            placement: self.pool.placement.as_deref(),
-            custom_labels: &self.pool.pod_labels,
+            placement: placement.as_ref(),
+            custom_labels: &custom_labels,
             custom_annotations: &annotations,
             service_account: self.pool.service_account_name.as_ref(),
             sidecars: own_image::init_containers(self.pool).into_iter().chain(first).collect(),
@@ -128,6 +133,20 @@ pub(super) fn annotations_of_others(pool: &ShardPool) -> StringMap {
     let mut annotations = pool.pod_annotations.clone();
     annotations.retain(|key, _| !key.starts_with(APP_ARMOR));
     annotations
+}
+
+/// The placement and the labels of a pool, for a pod that goes where the backup volume is. That cannot follow the pool to
+/// another zone. And instances that avoid each other may take all nodes, so the pod must not count as one of them.
+pub(super) fn apart(pool: &ShardPool, keeps_nodes: bool) -> (Option<Placement>, StringMap) {
+    let Some(mut placement) = pool.placement.as_deref().cloned() else {
+        return (None, pool.pod_labels.clone());
+    };
+    let is_avoided = placement.affinity.as_mut().is_some_and(|it| it.pod_anti_affinity.take().is_some());
+    placement.zone = None;
+    if !keeps_nodes {
+        (placement.node_selector, placement.affinity) = Default::default();
+    }
+    (Some(placement), if is_avoided { StringMap::new() } else { pool.pod_labels.clone() })
 }
 
 /// Adds a preference for the node of the pods with these labels. The server of a volume always has it, so no other will do.

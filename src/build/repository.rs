@@ -4,7 +4,8 @@ use k8s_openapi::api::core::v1::{EnvVar, Volume, VolumeMount};
 use multigres_crds::labels::Labels;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
-    AccessMode, CredentialsKeys, MultiShard, MultiShardSpec, RestoreRepository, S3Backup, StringMap,
+    AccessMode, CredentialsKeys, MultiShard, MultiShardSpec, RestoreClaim, RestoreRepository, S3Backup,
+    SecretKeyReference, StringMap,
 };
 
 use super::container::{env, literal, secret_env};
@@ -31,6 +32,8 @@ pub enum Repository {
         path: Option<String>,
         /// Labels of the pods that use the volume, if only one node can mount it.
         beside: Option<StringMap>,
+        /// The key of its encryption.
+        key: Option<SecretKeyReference>,
     },
     /// A volume that another pod serves.
     Server {
@@ -38,6 +41,8 @@ pub enum Repository {
         host: String,
         /// The certificate that it accepts.
         certificate: Box<Volume>,
+        /// The key of its encryption, which only the clients have.
+        key: Option<SecretKeyReference>,
     },
     /// A prefix in a bucket.
     Bucket {
@@ -56,6 +61,7 @@ impl Repository {
             |server| Self::Server {
                 host: format!("{server}.{namespace}.svc.{}", env.cluster_domain),
                 certificate: Box::new(pgbackrest::certificate_volume(shard, namespace, env)),
+                key: shard.backup.encryption_key().cloned(),
             },
         )
     }
@@ -77,6 +83,7 @@ impl Repository {
             claim: shard.backup_claim(),
             path: None,
             beside: (!is_shared).then(|| users.selector()),
+            key: shard.backup.encryption_key().cloned(),
         }
     }
 
@@ -90,14 +97,39 @@ impl Repository {
             Some(RestoreRepository { claim: Some(claim), .. }) => {
                 // The spec no longer says if several nodes can mount the volume.
                 let beside = Some(Labels::of_shard(&spec.names()).selector());
-                Self::Volume { claim: claim.name.clone(), path: claim.path.clone(), beside }
+                Self::of_claim(claim.clone(), beside)
             }
             _ => Self::of(spec),
         }
     }
 
-    /// Settings of pgBackRest in a pod of this shard. They address a bucket as Multigres v0.1.0 does.
+    /// A volume that is named in a spec or a status.
+    pub fn of_claim(claim: RestoreClaim, beside: Option<StringMap>) -> Self {
+        let RestoreClaim { name, path, encryption_key_secret_ref } = claim;
+        Self::Volume { claim: name, path, beside, key: encryption_key_secret_ref.map(|key| *key) }
+    }
+
+    /// Settings of pgBackRest in a pod of this shard.
     pub(super) fn settings(&self, shard: &MultiShardSpec) -> Vec<EnvVar> {
+        [self.place(shard), self.cipher()].concat()
+    }
+
+    fn cipher(&self) -> Vec<EnvVar> {
+        let key = match self {
+            Self::Volume { key, .. } | Self::Server { key, .. } => key.as_ref(),
+            Self::Bucket { s3, .. } => s3.encryption_key_secret_ref.as_deref(),
+        };
+        let settings = |key: &SecretKeyReference| {
+            [
+                option("CIPHER_TYPE", "aes-256-cbc"),
+                secret_env("PGBACKREST_REPO1_CIPHER_PASS", &key.name, &key.key, None),
+            ]
+        };
+        key.into_iter().flat_map(settings).collect()
+    }
+
+    /// These settings address a bucket as Multigres v0.1.0 does.
+    fn place(&self, shard: &MultiShardSpec) -> Vec<EnvVar> {
         let (s3, prefix) = match self {
             Self::Volume { path, .. } => {
                 let path = path.as_deref().unwrap_or_default().trim_matches('/');
@@ -135,7 +167,7 @@ impl Repository {
             Self::Server { host, .. } => pgbackrest::client_settings(host, port),
             Self::Bucket { s3, .. } => [s3_credentials(s3), verification(s3, shard)].concat(),
         };
-        settings.into_iter().chain(name).collect()
+        settings.into_iter().chain(name).chain(self.cipher()).collect()
     }
 
     /// The claim that the instances mount, if there is one.

@@ -9,6 +9,7 @@ mod tests;
 
 use k8s_openapi::api::core::v1::{Container, Volume};
 use kube::ResourceExt;
+use multigres_crds::quantity::Quantity;
 use multigres_crds::v1alpha1::{MultiShard, RestoreFrom, RestoreTarget, StringMap};
 use multigres_planner::logins::settings_of_superuser;
 
@@ -33,6 +34,9 @@ const SCRIPT: &str = concat!(
 /// Number of further attempts of a drill.
 const RETRIES_OF_DRILL: i32 = 1;
 
+/// The result of a recovery that has found its repository empty.
+pub const NO_BACKUPS: &str = "the repository is empty";
+
 /// Name of the volume with the shard's own repository.
 const OWN: &str = "own";
 
@@ -55,12 +59,51 @@ pub fn restore(
     work.labels = work.labels.with(REQUEST, &request(from));
     let spec = &shard.spec;
     let own = Repository::for_writers(spec, &shard.namespace().unwrap_or_default(), environment);
+    let data = container(&work, "data", source, SOURCE, target(from.target.as_ref()));
+    let data = adopting(data, &work, from.source(&spec.cluster, &spec.database).1);
+    // A changed request results in another backup.
+    let backup = backing_up(container(&work, "backup", &own, OWN, Vec::new()), shard, &request(from));
+    let volumes = [source.volume(SOURCE), own.volume(OWN)].into_iter().flatten();
+    manifests(
+        &work,
+        source,
+        vec![data],
+        backup,
+        volumes.map(|(volume, _)| volume).chain([password(shard)]).collect(),
+    )
+}
+
+/// The objects with which a shard comes back from its own backups, if it has any. The operator repeats a failed Job itself.
+pub fn recovery(shard: &MultiShard, environment: &Environment) -> Vec<Manifest> {
+    let Some(mut work) = Work::of(shard, shard.spec.names().recovery(), 0) else { return Vec::new() };
+    let spec = &shard.spec;
+    let claim = volume::data_claim(work.pool, shard.status.as_ref());
+    // This is plain data, so serialization cannot fail.
+    let asked = serde_json::to_string(&(spec.repository(), &spec.backup.take_over_from, &claim));
+    work.labels = work.labels.with(REQUEST, &digest(&asked.unwrap_or_default()));
+    let own = Repository::for_writers(spec, &shard.namespace().unwrap_or_default(), environment);
+    let mut data = adopting(container(&work, "recover", &own, OWN, target(None)), &work, &spec.database);
+    let size = |size: Option<&Quantity>| size.and_then(Quantity::value);
+    let may_grow = size(claim.grow_up_to.as_ref()) > size(claim.resources.requests.storage.as_ref());
+    let former = spec.backup.take_over_from.as_deref().filter(|_| spec.backup.s3.is_some());
+    let settings =
+        [("NO_BACKUPS", Some(NO_BACKUPS)), ("FORMER_OWNER", former), ("MAY_GROW", may_grow.then_some("yes"))];
+    data.env
+        .get_or_insert_default()
+        .extend(settings.into_iter().filter_map(|(name, value)| Some(env(name, &literal(value?)))));
+    let backup = backing_up(container(&work, "resume", &own, OWN, Vec::new()), shard, "own");
+    let volumes = own.volume(OWN).map(|(volume, _)| volume).into_iter().chain([password(shard)]);
+    manifests(&work, &own, vec![data], backup, volumes.collect())
+}
+
+/// Lets a container make restored data that of this shard. `database` is its name in the backup.
+fn adopting(mut data: Container, work: &Work<'_>, database: &str) -> Container {
+    let spec = &work.shard.spec;
     // Without the shard's parameters, because a Job cannot be changed. The operator adds them later.
     let mut settings = vec![settings_of_superuser(&StringMap::new())];
     settings.extend(pooler_role::statements(spec));
-    let mut data = container(&work, "data", source, SOURCE, target(from.target.as_ref()));
     data.env.get_or_insert_default().extend([
-        env("SOURCE_DATABASE", &literal(from.source(&spec.cluster, &spec.database).1)),
+        env("SOURCE_DATABASE", &literal(database)),
         env("DATABASE", &spec.database),
         env("COORDINATOR", &format!("{}_restore", work.pool.cell)),
         env("DURABILITY_POLICY", spec.durability_policy.as_str()),
@@ -71,18 +114,23 @@ pub fn restore(
         env("PG_HBA", &format!("{CONFIGURATION_PATH}/{PG_HBA_FILE}")),
     ]);
     data.volume_mounts.get_or_insert_default().push(volume::mount_read_only(PASSWORD, PASSWORD_PATH));
-    let mut backup = container(&work, "backup", &own, OWN, Vec::new());
-    backup.env.get_or_insert_default().extend([
-        env("TABLE_GROUP", spec.in_multigres().table_group),
-        env("SHARD", spec.in_multigres().shard),
-        // A changed request results in another backup.
-        env("JOB_ID", &format!("restore-{}-{}", shard.uid().unwrap_or_default(), request(from))),
+    data
+}
+
+/// Lets a container take the first backup of a shard, for a request.
+fn backing_up(mut backup: Container, shard: &MultiShard, request: &str) -> Container {
+    let settings = backup.env.get_or_insert_default();
+    settings.extend([
+        env("TABLE_GROUP", shard.spec.in_multigres().table_group),
+        env("SHARD", shard.spec.in_multigres().shard),
+        env("JOB_ID", &format!("restore-{}-{request}", shard.uid().unwrap_or_default())),
     ]);
-    backup.env.get_or_insert_default().extend(pgbackrest::compression(spec));
-    let password = volume::secret_key(PASSWORD, &spec.password.secret_key_ref, "password");
-    let volumes = [source.volume(SOURCE), own.volume(OWN)].into_iter().flatten();
-    let volumes = volumes.map(|(volume, _)| volume).chain([password]).collect();
-    manifests(&work, source, vec![data], backup, volumes)
+    settings.extend(pgbackrest::compression(&shard.spec));
+    backup
+}
+
+fn password(shard: &MultiShard) -> Volume {
+    volume::secret_key(PASSWORD, &shard.spec.password.secret_key_ref, "password")
 }
 
 /// The objects that test the newest backup of a shard.

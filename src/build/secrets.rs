@@ -11,6 +11,7 @@ use kube::ResourceExt;
 use multigres_certs::SecretData;
 use multigres_crds::defaults;
 use multigres_crds::labels::{self, Labels};
+use multigres_crds::names;
 use multigres_crds::v1alpha1::{DatabaseRecord, MultiShard, SecretMetadata};
 
 use self::login::Login;
@@ -28,6 +29,13 @@ pub fn password(shard: &MultiShard, password: &str) -> Manifest {
     let data = BTreeMap::from([(reference.key.as_str(), password.to_owned())]);
     let ownership = Ownership::of_data(shard.spec.persistent_volume_claim_retention_policy);
     secret(shard, reference.name.clone(), data).owned(ownership)
+}
+
+/// The Secret with the generated passwords of the roles. Their connection Secrets end with the cluster.
+pub fn role_passwords(shard: &MultiShard, passwords: BTreeMap<&str, String>) -> Manifest {
+    let ownership = Ownership::of_data(shard.spec.persistent_volume_claim_retention_policy);
+    secret(shard, names::role_passwords(&shard.spec.cluster, &shard.spec.database), passwords)
+        .owned(ownership)
 }
 
 /// The Secret with the connection settings of the superuser. Only a shard that writes a record of its database creates

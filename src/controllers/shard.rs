@@ -1,5 +1,6 @@
 //! Reconciles a shard: observe, decide, act, keep up, and report the status.
 
+pub mod recovery;
 pub mod restore;
 
 mod act;

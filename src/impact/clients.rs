@@ -439,7 +439,11 @@ mod tests {
             json!([{"name": "app", "access": access, "attributes": attributes, "passwordSecretRef": secret}])
         };
         for (old, new, expected) in [
-            (role("owner", &["createdb"], None), role("readOnly", &[], None), &["fewer rights", "createdb"][..]),
+            (
+                role("owner", &["createdb"], None),
+                role("readOnly", &[], None),
+                &["fewer rights", "createdb"][..],
+            ),
             (role("owner", &[], None), role("owner", &[], Some("a")), &["leaves the Secret"]),
             (role("owner", &[], Some("a")), role("owner", &[], None), &["a random password"]),
             (role("owner", &[], Some("a")), role("owner", &[], Some("b")), &["the other Secret"]),

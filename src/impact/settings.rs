@@ -51,6 +51,7 @@ fn of_others(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
         ("slotFailover", old.has_slot_failover() != new.has_slot_failover()),
         ("server of the backups", old.backup.is_served() != new.backup.is_served()),
         ("volume of the backups", old.backup.volume_name() != new.backup.volume_name()),
+        ("encryptionKeySecretRef", old.backup.encryption_key() != new.backup.encryption_key()),
         ("compression", old.backup.compression != new.backup.compression),
         ("credentialsKeys", was.zip(is).is_some_and(|(was, is)| was != is)),
     ];

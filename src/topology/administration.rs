@@ -22,6 +22,7 @@ const RULE: &str = "select (select pg_catalog.json_build_array(coordinator_term,
 
 /// The result of an inspection.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "nearly every finding is an answer")]
 pub enum Finding {
     /// PostgreSQL runs, but does not have the main database.
     NoDatabase,

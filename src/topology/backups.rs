@@ -123,7 +123,12 @@ pub trait Backups: Send + Sync {
 impl Backups for Client {
     async fn mark_backups(&self, global: &Access, shard: &MultiShardSpec) -> Result<Option<String>, Error> {
         let poolers = observe_poolers(global, shard).await?;
-        prefix::mark(leader_of(&poolers)?.pooler, &global.tenant.owner_of_backups()).await
+        prefix::mark(
+            leader_of(&poolers)?.pooler,
+            &global.tenant.owner_of_backups(),
+            shard.backup.take_over_from.as_deref(),
+        )
+        .await
     }
 
     async fn begin_backup(

@@ -10,9 +10,9 @@ use crate::build::bucket_mark;
 /// File with the output of the script, and its exit code in the last line.
 const RESULT: &str = "/data/bucket-mark";
 
-/// Marks the prefix of a shard, unless it has a foreign mark. In that case, returns what to do.
-pub async fn mark(primary: &Pooler, owner: &Owner) -> Result<Option<String>, Error> {
-    verdict(&sql::shell(primary, &bucket_mark::for_primary(owner), RESULT).await?)
+/// Marks the prefix of a shard, unless it has a foreign mark other than the `former` one. In that case, returns what to do.
+pub async fn mark(primary: &Pooler, owner: &Owner, former: Option<&str>) -> Result<Option<String>, Error> {
+    verdict(&sql::shell(primary, &bucket_mark::for_primary(owner, former), RESULT).await?)
 }
 
 fn verdict(result: &str) -> Result<Option<String>, Error> {

@@ -14,7 +14,7 @@ mkdir pgbackrest "$earlier" now
 for script in backup survey; do
     files=(backups/{prelude,"$script"}.sh)
     git -C "$sources" show "${files[@]/#/$earlier:src/topology/}" | sed "s|/data/|$work/|g" >"$script-$earlier"
-    sed "s|/data/|$work/|g" "${files[@]/#/$sources/src/pod/live/}" >"$script-now"
+    sed "s|/data/|$work/|g" "$sources/src/pod/live/backups/space.sh" "${files[@]/#/$sources/src/pod/live/}" >"$script-now"
 done
 printf '%s\n' '[global]' "$(<"$BUCKET_SETTINGS")" repo1-bundle=y repo1-block=y archive-copy=y compress-type=zst start-fast=y \
     log-level-file=off "lock-path=$work/lock" '[multigres]' "pg1-path=$PGDATA" "pg1-socket-path=$work" >"$PGBACKREST_CONFIG"

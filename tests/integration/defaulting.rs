@@ -75,7 +75,7 @@ const SHAPES: &[Shape] = &[
                 "/globalTopoServer/managed": true, "/globalTopoServer/managedSpec": etcd(),
                 "/databases/managed": true, "/databases/images": images(), "/databases/postgresql": sizing(),
                 "/databases/connection": "Direct",
-                "/databases/ownersActAs": "Themselves",
+                "/databases/ownersActAs": "Themselves", "/databases/backupServer": true,
             })
         },
     ),
@@ -92,7 +92,7 @@ const SHAPES: &[Shape] = &[
                 "/databases/images/postgresExporter": defaults::NEW_POSTGRES_EXPORTER_IMAGE,
                 "/databases/postgresql": sizing(),
                 "/databases/connection": "Direct",
-                "/databases/ownersActAs": "Themselves",
+                "/databases/ownersActAs": "Themselves", "/databases/backupServer": true,
             })
         },
     ),
@@ -153,14 +153,14 @@ async fn the_samples_of_the_proposal_get_only_expected_defaults() {
         "/databases/postgresql": sizing(), "/networkPolicy": {"enabled": true}, "/backup": backups(),
         "/workloadRevision": revision::NEWEST, "/databases/defaultDatabase": "production_db",
         "/databases/backupVolumeSize": "1334Gi", "/databases/connection": "Direct",
-        "/databases/ownersActAs": "Themselves",
+        "/databases/ownersActAs": "Themselves", "/databases/backupServer": true,
     });
     let proposal = json!({
         "/databases/images": images(), "/databases/postgresql": sizing(),
         "/networkPolicy": {"enabled": true}, "/backup": backups(),
         "/workloadRevision": revision::NEWEST, "/databases/defaultDatabase": "users_db",
         "/databases/backupVolumeSize": "267Gi", "/databases/connection": "Direct",
-        "/databases/ownersActAs": "Themselves",
+        "/databases/ownersActAs": "Themselves", "/databases/backupServer": true,
     });
     for (sample, expected) in [(PROPOSAL, proposal), (TABLE_GROUPS, sharded)] {
         let mut cluster: Value = serde_saphyr::from_str(&own(sample, &namespace.name)).unwrap();

@@ -291,7 +291,12 @@ fn source(shard: &MultiShardSpec, from: &RestoreFrom) -> Repository {
     let repository = from.repository.clone().unwrap_or_default();
     match (repository.s3, repository.claim) {
         (Some(s3), _) => Repository::Bucket { prefix: s3.prefix(cluster, database), s3 },
-        (None, Some(claim)) => Repository::Volume { claim: claim.name, path: claim.path, beside: None },
+        (None, Some(claim)) => Repository::Volume {
+            claim: claim.name,
+            path: claim.path,
+            beside: None,
+            key: claim.encryption_key_secret_ref.map(|key| *key),
+        },
         (None, None) => Repository::of(shard),
     }
 }

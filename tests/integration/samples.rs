@@ -28,6 +28,7 @@ spec:
           replicas: 1
           service: {type: ClusterIP}
   databases:
+    backupServer: false
     templates:
     - name: app
       spec:

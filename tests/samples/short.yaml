@@ -6,7 +6,9 @@ spec:
   workloadRevision: 8
   networkPolicy: {enabled: true}
   backup:
-    filesystem: {name: fast, server: true, volumeClaimTemplate: {resources: {requests: {storage: 50Gi}}}}
+    ifExists: Restore
+    takeOverFrom: shop_short_0e4b
+    filesystem: {name: fast, server: true, encryptionKeySecretRef: &key {name: backups, key: key}, volumeClaimTemplate: {resources: {requests: {storage: 50Gi}}}}
   databases:
     defaultDatabase: app
     connection: Direct
@@ -20,4 +22,6 @@ spec:
         instances: 1
         storage: 1Gi
         backup:
-          filesystem: {name: own, server: false, volumeClaimTemplate: {resources: {requests: {storage: 5Gi}}}}
+          ifExists: Refuse
+          takeOverFrom: shop_short_0e4b
+          filesystem: {name: own, server: false, encryptionKeySecretRef: *key, volumeClaimTemplate: {resources: {requests: {storage: 5Gi}}}}

@@ -191,6 +191,7 @@ pub const RULES: &[Rule] = &[
     schedules::B03,
     requested_backups::B07,
     backups::server::B11,
+    backups::disasters::B12,
     restores::R01,
     restores::R02,
     restores::R03,

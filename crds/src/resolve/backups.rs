@@ -10,13 +10,12 @@ use crate::v1alpha1::{
 /// The backup settings of a database. The location is inherited as a whole, and the others separately.
 pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Backup {
     let server = has_backup_server(spec, database).then_some(true);
-    let (filesystem, s3) = match configured_backup_location(spec, database) {
-        Some(location) => (location.filesystem.clone(), location.s3.clone()),
-        None => {
-            let is_shared = !is_single(database) && server.is_none();
-            let claim = if is_shared { default_backup_volume(spec) } else { unshared_backup_volume(spec) };
-            (Some(FilesystemBackup { volume_claim_template: claim, ..FilesystemBackup::default() }), None)
-        }
+    let (filesystem, s3) = if let Some(location) = configured_backup_location(spec, database) {
+        (location.filesystem.clone(), location.s3.clone())
+    } else {
+        let is_shared = !is_single(database) && server.is_none();
+        let claim = if is_shared { default_backup_volume(spec) } else { unshared_backup_volume(spec) };
+        (Some(FilesystemBackup { volume_claim_template: claim, ..FilesystemBackup::default() }), None)
     };
     let filesystem = filesystem.map(|volume| FilesystemBackup { server, ..volume });
     Backup {
@@ -25,6 +24,8 @@ pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> B
         schedules: backup_setting(spec, database, |backup| backup.schedules.as_ref()).cloned(),
         retention: backup_setting(spec, database, |backup| backup.retention.as_ref()).copied(),
         drill: backup_setting(spec, database, |backup| backup.drill.as_ref()).cloned(),
+        if_exists: backup_setting(spec, database, |backup| backup.if_exists.as_ref()).copied(),
+        take_over_from: backup_setting(spec, database, |backup| backup.take_over_from.as_ref()).cloned(),
         compression: backup_setting(spec, database, |backup| backup.compression.as_ref()).copied(),
     }
 }

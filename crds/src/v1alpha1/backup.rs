@@ -4,7 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::common::LocalObjectReference;
+use super::common::{LocalObjectReference, SecretKeyReference};
 use super::volumes::VolumeClaimTemplate;
 use crate::address::{self, Endpoint};
 use crate::{defaults, names};
@@ -12,6 +12,7 @@ use crate::{defaults, names};
 /// Backups of a database. A database inherits absent settings from the cluster: the location as a whole, the others
 /// one by one.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct Backup {
     /// A volume for each shard. Cannot be combined with `s3`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -35,6 +36,24 @@ pub struct Backup {
     /// Compression of new backups and WAL. A change restarts the instances. Default: `zstd`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compression: Option<BackupCompression>,
+    /// `Restore`: a database without volumes first looks at its location. If that has backups, it comes back with all that is
+    /// archived, and goes on there. Needs `workloadRevision` 8. Default: `Refuse`, with which a bucket must be empty.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub if_exists: Option<IfExists>,
+    /// The mark of another cluster, from which this one takes its prefix in the bucket. Stop that cluster first. The
+    /// status names the mark; see docs/disasters.md.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 200))]
+    pub take_over_from: Option<String>,
+}
+
+/// The treatment of backups that a new database finds in its location.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
+pub enum IfExists {
+    Refuse,
+    Restore,
 }
 
 /// Compression of backups and of archived WAL.
@@ -53,6 +72,12 @@ impl Backup {
     /// True if the block names a location.
     pub fn has_location(&self) -> bool {
         self.filesystem.is_some() || self.s3.is_some()
+    }
+
+    /// The key with which the backups are encrypted, if they are.
+    pub fn encryption_key(&self) -> Option<&SecretKeyReference> {
+        let of_volume = || self.filesystem.as_ref()?.encryption_key_secret_ref.as_deref();
+        self.s3.as_ref().map_or_else(of_volume, |s3| s3.encryption_key_secret_ref.as_deref())
     }
 
     /// True if a pod serves the volume.
@@ -92,6 +117,10 @@ pub struct FilesystemBackup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 20))]
     pub name: Option<String>,
+    /// The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+    /// It cannot be added, changed or removed later, except by a move to another location.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encryption_key_secret_ref: Option<Box<SecretKeyReference>>,
 }
 
 /// Backups in an S3 bucket.
@@ -124,6 +153,10 @@ pub struct S3Backup {
     /// Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub insecure_skip_verify: Option<bool>,
+    /// The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+    /// It cannot be added, changed or removed later, except by a move to another location.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encryption_key_secret_ref: Option<Box<SecretKeyReference>>,
 }
 
 /// Names of the keys in the Secret with the credentials of a bucket.
@@ -330,6 +363,7 @@ pub struct RestoreRepository {
 
 /// A volume with backups.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct RestoreClaim {
     /// Name of the volume claim, in the same namespace.
     #[schemars(length(min = 1, max = 253))]
@@ -338,6 +372,9 @@ pub struct RestoreClaim {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub path: Option<String>,
+    /// The key with which the backups are encrypted, if they are.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encryption_key_secret_ref: Option<Box<SecretKeyReference>>,
 }
 
 /// The moment to which a database is restored. At most one of the fields is set; with none, it is the latest.

@@ -166,6 +166,9 @@ pub struct MultiShardSpec {
     pub primary_service: Option<Box<PrimaryService>>,
 }
 
+/// Type of the condition that tells if a shard has come back from its own backups.
+pub const RECOVERED: &str = "Recovered";
+
 impl MultiShard {
     /// True if the status says that the shard has data.
     pub fn is_initialized(&self) -> bool {
@@ -389,7 +392,11 @@ impl MultiShardSpec {
 
     /// The location in which the shard should have its backups.
     pub fn repository(&self) -> RestoreRepository {
-        let claim = || RestoreClaim { name: self.backup_claim(), path: None };
+        let claim = || RestoreClaim {
+            name: self.backup_claim(),
+            path: None,
+            encryption_key_secret_ref: self.backup.encryption_key().cloned().map(Box::new),
+        };
         RestoreRepository { s3: self.backup.s3.clone(), claim: self.backup.s3.is_none().then(claim) }
     }
 

@@ -6,7 +6,9 @@
 
 use k8s_openapi::api::core::v1::Container;
 use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, S3Backup, ShardPool, Truth};
+use multigres_crds::v1alpha1::{
+    MultiShardSpec, MultiShardStatus, RECOVERED, S3Backup, ShardPool, Truth, condition,
+};
 use multigres_planner::shell;
 
 use super::own_image;
@@ -33,7 +35,11 @@ fn bucket(shard: &MultiShardSpec) -> Option<&S3Backup> {
 
 /// True if the poolers of a shard are to create its data.
 pub fn is_new(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> bool {
-    shard.restore_from.is_none() && status.is_none_or(|status| status.initialized != Truth::True)
+    let is_recovered = |status: &MultiShardStatus| {
+        condition(&status.conditions, RECOVERED).is_some_and(|it| it.status == "True")
+    };
+    shard.restore_from.is_none()
+        && status.is_none_or(|status| status.initialized != Truth::True && !is_recovered(status))
 }
 
 /// The script and its key, while a shard is new or its backups move. The Job of a restore checks the bucket itself.

@@ -3,7 +3,9 @@
 //! A new shard runs it before it writes anything, in the check of its bucket or in the Job of its restore. Afterwards,
 //! the primary runs it from time to time.
 
+use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::shell;
 
 use super::parameters::set_script;
 use super::pgbackrest::SETTINGS;
@@ -20,6 +22,10 @@ const SCRIPT: &str =
 /// Adds the script to the ConfigMap of a shard that is new in its bucket. It is not built with the ConfigMap, because
 /// only a running operator knows its Kubernetes cluster.
 pub fn add_script(shard: &MultiShard, owner: &Owner, manifests: &mut [Manifest]) {
+    if shard.spec.backup.s3.is_some() && shard.spec.pods.has(Feature::Disasters) {
+        // `archive_wal.sh` reads it.
+        set_script(shard, manifests, "owner", format!("{owner}\n"));
+    }
     let is_moving = shard.spec.former_repository(shard.status.as_ref()).is_some();
     if (shard.is_initialized() && !is_moving) || shard.spec.backup.s3.is_none() {
         return;
@@ -28,12 +34,13 @@ pub fn add_script(shard: &MultiShard, owner: &Owner, manifests: &mut [Manifest])
 }
 
 fn for_new_shard(owner: &Owner) -> String {
-    format!("OWNER={owner} IS_NEW=yes\n{SCRIPT}")
+    format!("OWNER={owner} IS_NEW=${{IS_NEW-yes}}\n{SCRIPT}")
 }
 
 /// The script for a process of PostgreSQL.
-pub fn for_primary(owner: &Owner) -> String {
-    format!("OWNER={owner} IS_NEW=\nexport PGBACKREST_CONFIG={SETTINGS}\n{SCRIPT}")
+pub fn for_primary(owner: &Owner, former: Option<&str>) -> String {
+    let former = shell::quote(former.unwrap_or_default());
+    format!("OWNER={owner} IS_NEW= FORMER_OWNER={former}\nexport PGBACKREST_CONFIG={SETTINGS}\n{SCRIPT}")
 }
 
 #[cfg(test)]
@@ -56,7 +63,7 @@ echo "P00   WARN: configuration file contains invalid option 'repo1-symlink'"
 echo "ERROR: ld.so: object 'agent.so' from LD_PRELOAD cannot be preloaded: ignored." >&2
 case $1 in
 repo-ls) ls "p/${2:-}" 2>/dev/null || true ;;
-repo-rm) [ "$2" = --recurse ] || exec test ! -e locked; rm -r "p/$3"; rmdir "p/${3%/*}" ;;
+repo-rm) [ "$2" = --recurse ] || exec test ! -e locked; rm -r "p/$3" && { rmdir "p/${3%/*}" || :; } ;;
 *) eval "$DURING"; mkdir -p "${1#*=/}" ;;
 esac"#;
 
@@ -96,7 +103,8 @@ esac"#;
     #[test]
     fn a_prefix_is_marked_unless_it_is_that_of_another_database() {
         let (own, unsure) = (Owner::new("ns", "c", "1"), Owner::new("ns", "c", ""));
-        let (new, primary) = (for_new_shard(&own), for_primary(&own));
+        let (new, primary) = (for_new_shard(&own), for_primary(&own, None));
+        let taker = for_primary(&own, Some("ns_c_2"));
         for (what, script, before, during, code, after) in [
             ("empty", &new, "", "", 0, "ns_c_1"),
             ("created again", &new, "owner/ns_c_1/x", "", 0, "ns_c_1"),
@@ -109,8 +117,19 @@ esac"#;
             ("another Kubernetes", &primary, "backup owner/ns_c_2/x", "", FOREIGN, "ns_c_2"),
             ("half handed over", &primary, "owner/ns_c_1/x owner/ns_c_2/x", "", FOREIGN, "ns_c_1 ns_c_2"),
             ("an incomplete mark", &primary, "owner/ns_c_/x", "", 0, "ns_c_ ns_c_1"),
-            ("an unknown Kubernetes", &for_primary(&unsure), "owner/ns_c_1/x", "", 0, "ns_c_1"),
+            ("an unknown Kubernetes", &for_primary(&unsure, None), "owner/ns_c_1/x", "", 0, "ns_c_1"),
             ("another is faster", &new, "", "mkdir -p p/owner/other_c_1/x", FOREIGN, "other_c_1"),
+            ("a takeover", &taker, "backup owner/ns_c_2/x", "", 0, "ns_c_1"),
+            ("a takeover from a third", &taker, "backup owner/ns_c_3/x", "", FOREIGN, "ns_c_3"),
+            ("it was taken back", &taker, "backup owner/ns_c_2/from-ns_c_1-x", "", FOREIGN, "ns_c_2"),
+            (
+                "and is restored again",
+                &format!("RESTORES=1\n{taker}"),
+                "owner/ns_c_2/from-ns_c_1-x",
+                "",
+                0,
+                "ns_c_1",
+            ),
             // The entry of an instance that has won stays.
             ("it is late", &new, "owner/ns_c_1/x", "mkdir -p p/owner/o_c_1/x", FOREIGN, "ns_c_1 o_c_1"),
         ] {

@@ -12,7 +12,7 @@ use multigres_planner::logins::MONITOR;
 use super::parameters::{self, CONFIGURATION_PATH};
 use super::{
     bucket_check, direct, entry, first_backup, first_copy, hang, initdb, key_reload, own_image, pg_hba,
-    pgbackrest, pooler_role, recovery, reload, user_name, wrapped,
+    pgbackrest, pooler_role, recovery, reload, spare_keys, user_name, wrapped,
 };
 use crate::build::container::{ComponentContainer, container, env, http_get, port};
 use crate::build::digest::digest;
@@ -155,6 +155,7 @@ impl<'a> Pooler<'a> {
         mounts.push(volume::mount(SHARED_MEMORY, "/dev/shm"));
         mounts.extend(direct::mount(self.shard));
         mounts.extend(key_reload::volume(self.shard).map(|(_, mount)| mount));
+        mounts.extend(spare_keys::volumes(self.shard).map(|(_, mount)| mount));
         let mut ports = vec![
             port("postgres", POSTGRES),
             port("pgctld-http", PGCTLD_HTTP),
@@ -330,6 +331,7 @@ impl<'a> Pooler<'a> {
         volumes.extend(key_reload::volume(self.shard).map(|(volume, _)| volume));
         volumes.extend(repository::authority(self.shard).map(|(volume, _)| volume));
         volumes.extend(reload::volume(self.shard));
+        volumes.extend(spare_keys::volumes(self.shard).map(|(volume, _)| volume));
         volumes.extend(first_backup::volume(self.shard));
         volumes.extend(own_image::volume(self.pool));
         volumes.extend(direct::volume(self.shard));

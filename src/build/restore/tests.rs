@@ -37,6 +37,7 @@ fn variable<'a>(container: &'a Value, name: &str) -> Option<&'a str> {
 #[test]
 fn the_repository_of_the_source_is_mounted_read_only() {
     let source = Repository::Volume {
+        key: None,
         claim: "prod-orders-backup".to_owned(),
         path: Some("/old/".to_owned()),
         beside: Some([("a".to_owned(), "b".to_owned())].into()),

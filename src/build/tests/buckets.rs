@@ -114,3 +114,48 @@ fn the_processes_that_move_wal_fit_the_memory() {
         }
     }
 }
+
+#[test]
+fn each_container_that_reaches_a_repository_has_the_key_of_that_one() {
+    let key = |name: &str| json!({"name": name, "key": "key"});
+    let claim = json!({"resources": {"requests": {"storage": "1Gi"}}});
+    let keys_of = |manifests: Vec<Manifest>| -> Vec<String> {
+        let pods = manifests.iter().filter_map(|manifest| manifest.body.pointer("/spec/template/spec"));
+        let containers = pods.flat_map(|pod| ["initContainers", "containers"].map(|list| &pod[list]));
+        let key_of = |container: &serde_json::Value| {
+            let found = container["env"]
+                .as_array()?
+                .iter()
+                .find(|it| it["name"] == "PGBACKREST_REPO1_CIPHER_PASS")?;
+            Some(
+                format!("{} {}", container["name"], found["valueFrom"]["secretKeyRef"]["name"])
+                    .replace('"', ""),
+            )
+        };
+        containers.filter_map(serde_json::Value::as_array).flatten().filter_map(key_of).collect()
+    };
+    for location in [
+        json!({"s3": {"bucket": "b", "region": "r", "encryptionKeySecretRef": key("own")}}),
+        json!({"filesystem": {"server": true, "volumeClaimTemplate": claim, "encryptionKeySecretRef": key("own")}}),
+        json!({"filesystem": {"server": false, "volumeClaimTemplate": claim, "encryptionKeySecretRef": key("own")}}),
+    ] {
+        let templates = json!([{"name": "app", "spec": {"storage": "1Gi"}}]);
+        let spec = json!({"workloadRevision": 8, "backup": location, "databases": {"templates": templates}});
+        let cluster =
+            serde_json::from_value(json!({"metadata": {"name": "c", "namespace": "n"}, "spec": spec}))
+                .unwrap();
+        let (shard, env) =
+            (multigres_crds::resolve::shards(&cluster).next().unwrap(), Environment::default());
+        let of_instances = keys_of(shard.build(&env));
+        assert!(
+            of_instances.ends_with(&["copy-data own", "pgctld own", "multipooler own"].map(String::from)),
+            "{of_instances:?}"
+        );
+        assert_eq!(keys_of(crate::build::restore::drill(&shard)), ["drill own"]);
+        assert_eq!(keys_of(crate::build::restore::recovery(&shard, &env)), ["recover own", "resume own"]);
+        let source =
+            serde_json::from_value(json!({"name": "old", "encryptionKeySecretRef": key("other")})).unwrap();
+        let restored = restore(&shard, &RestoreFrom::default(), &Repository::of_claim(source, None), &env);
+        assert_eq!(keys_of(restored), ["data other", "backup own"]);
+    }
+}

@@ -65,6 +65,8 @@ fn the_samples_cover_every_field_of_the_schema() {
     assert!(paths.len() > 150, "{}", paths.len());
     // Admission refuses this field for etcd.
     paths.retain(|path| !path.join(".").ends_with("managedSpec.dataVolumeClaimTemplate.growUpTo"));
+    // `buckets.rs` tests these for each kind of repository.
+    paths.retain(|path| !path.iter().any(|name| name == "encryptionKeySecretRef"));
     // These become a pool when a spec is read.
     paths.retain(|path| {
         !["spec.instances", "spec.storage"].iter().any(|field| path.join(".").ends_with(field))

@@ -17,7 +17,7 @@ use multigres_planner::Reason;
 
 use super::Context;
 use crate::controllers::runtime::stores::find;
-use crate::controllers::shard::restore;
+use crate::controllers::shard::{recovery, restore};
 use crate::events::EventReason;
 
 /// Longest time with a single orchestrator. If an instance never starts, the others still need a failover when a
@@ -135,8 +135,9 @@ fn observe_shards(
 /// The time at which a shard got its instances. A shard that is being restored has none yet.
 fn begun(shard: &MultiShard) -> Option<Timestamp> {
     let restored = restore::condition(shard).filter(|restored| restored.reason != Reason::HasData.as_str());
-    match restored {
-        Some(restored) => (restored.status == "True").then_some(restored.last_transition_time.0),
+    match restored.or(recovery::condition(shard)) {
+        Some(restored) => (restored.status == "True" || restored.reason == Reason::NoBackups.as_str())
+            .then_some(restored.last_transition_time.0),
         None => shard.metadata.creation_timestamp.as_ref().map(|created| created.0),
     }
 }

@@ -9,7 +9,7 @@ use multigres_crds::quantity::Quantity;
 use multigres_crds::v1alpha1::{MultiShard, ShardPool, VolumeClaimTemplate};
 use multigres_planner::shard::ShardState;
 
-use super::{Context, restore};
+use super::{Context, recovery, restore};
 use crate::build::{data_claim, data_claim_name};
 use crate::controllers::child::volumes;
 use crate::events::EventReason;
@@ -103,7 +103,11 @@ pub fn reached(shard: &MultiShard, cx: &Context) -> BTreeMap<String, Quantity> {
         let of_source =
             source(shard, cx).and_then(|it| it.spec.pools.iter().filter_map(|pool| size_of(&it, pool)).max());
         let known = bytes(sizes.get(&pool.name)).max(bytes(template.resources.requests.storage.as_ref()));
-        if let Some(size) = own.max(of_source).map(|size| size.min(limit)).filter(|size| Some(*size) > known)
+        if let Some(size) = own
+            .max(of_source)
+            .max(recovery::needed_bytes(shard))
+            .map(|size| size.min(limit))
+            .filter(|size| Some(*size) > known)
         {
             sizes.insert(pool.name.clone(), quantity(size));
         }

@@ -183,7 +183,7 @@ async fn write_secrets(
     wanted: &mut [Declared<'_>],
 ) -> Vec<Trouble> {
     let (mut troubles, authority) = (Vec::new(), cx.memory.authority(shard));
-    for wanted in wanted {
+    for wanted in &mut *wanted {
         let role = shard.spec.all_roles().find(|role| role.name == wanted.name);
         let Some((role, password)) = role.zip(wanted.password.as_deref()) else { continue };
         let told = role.password_secret_ref.is_none().then_some(password);
@@ -193,6 +193,7 @@ async fn write_secrets(
             wanted.password = None;
         }
     }
+    troubles.extend(passwords::keep(shard, cx, wanted).await);
     troubles
 }
 

@@ -8,8 +8,8 @@ use multigres_planner::shard::{Decision, Pool, ShardState};
 use super::observe::Seen;
 use super::restore::RestoreReport;
 use super::{
-    Context, backups, certificates, drill, growth, import, logins, reload, restore, routes, shard_map,
-    superuser,
+    Context, backups, certificates, drill, growth, import, logins, recovery, reload, restore, routes,
+    shard_map, superuser,
 };
 use crate::apply::OwnerReference;
 use crate::build::{bucket_mark, disruption_budget, first_copy};
@@ -28,7 +28,8 @@ pub async fn apply(
 ) -> (RestoreReport, Option<ImportStatus>) {
     let (owner, troubles, wanted) = (OwnerReference::to(shard), &mut pass.result.troubles, &mut pass.wanted);
     if shard.spec.paused {
-        return (restore::while_paused(shard), import::while_paused(shard, cx, &seen.state, troubles).await);
+        let restore = RestoreReport { recovered: recovery::recorded(shard), ..restore::while_paused(shard) };
+        return (restore, import::while_paused(shard, cx, &seen.state, troubles).await);
     }
     let import = import::plan(shard, cx, &seen.state, wanted).await;
     troubles.extend(certificates::ensure(shard, cx).await);
@@ -38,7 +39,7 @@ pub async fn apply(
         superuser::ensure(shard, cx, &seen.password, &seen.pods, wait, has_clients, troubles).await;
     troubles.extend(logins::ensure_monitor(shard, cx, &owner).await);
     keep_instances(shard, cx, &seen.state, decision, wanted);
-    let restore = restore::plan(shard, cx, growth::reached(shard, cx), wanted).await;
+    let restore = recovery::plan(shard, cx, growth::reached(shard, cx), wanted).await;
     let drill = drill::plan(shard, cx, wanted).await;
     shard_map::pass_on(shard, cx, wanted).await;
     reload::hold_unproven(shard, cx, &seen.state, &mut wanted.manifests).await;

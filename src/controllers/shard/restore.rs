@@ -32,6 +32,8 @@ pub struct RestoreReport {
     pub condition: Option<ConditionState>,
     /// Reason why there are no pods yet.
     pub trouble: Option<Trouble>,
+    /// The condition `Recovered`.
+    pub recovered: Option<ConditionState>,
 }
 
 /// Holds back the pods of a shard until its data is restored, if `restoreFrom` is set. `sizes` are those of its volumes,
@@ -111,7 +113,7 @@ fn report(
     let source = format!("{part}database \"{}\" of cluster \"{}\"", names.database, names.cluster);
     let ended = |status: bool, reason, message: String| RestoreReport {
         condition: Some(ConditionState::new(RESTORED, status, reason, message)),
-        trouble: None,
+        ..RestoreReport::default()
     };
     match step {
         RestoreStep::Start => {
@@ -135,7 +137,7 @@ fn report(
         }
         RestoreStep::AwaitSource => {
             let message = format!(
-                "This namespace has no {source}, nor a volume with its backups. Correct restoreFrom, or set \
+                "This namespace has no {source}, nor exactly one volume with its backups. Correct restoreFrom, or set \
                  restoreFrom.repository."
             );
             not_restored(Reason::RestoreFailed, message, true)
@@ -157,6 +159,7 @@ fn not_restored(reason: Reason, message: String, lasting: bool) -> RestoreReport
     RestoreReport {
         condition: Some(ConditionState::new(RESTORED, false, reason, message.clone())),
         trouble: Some(Trouble { reason, message, lasting }),
+        recovered: None,
     }
 }
 
@@ -176,11 +179,11 @@ pub fn while_paused(shard: &MultiShard) -> RestoreReport {
     let kept = |recorded: &Condition| {
         ConditionState::new(RESTORED, true, Reason::Restored, recorded.message.clone())
     };
-    RestoreReport { condition: restored(shard).map(kept), trouble: None }
+    RestoreReport { condition: restored(shard).map(kept), ..RestoreReport::default() }
 }
 
 /// True if a shard has instances or volumes, or had data before.
-fn has_data(shard: &MultiShard, cx: &Context) -> bool {
+pub fn has_data(shard: &MultiShard, cx: &Context) -> bool {
     let labels = Labels::of_shard(&shard.spec.names()).selector();
     let namespace = shard.namespace_str();
     let is_of_instance = |(_, object): &(ObjectKey, Observed)| object.labels.get(labels::POOL).is_some();
@@ -188,6 +191,11 @@ fn has_data(shard: &MultiShard, cx: &Context) -> bool {
         || ["StatefulSet", "PersistentVolumeClaim"]
             .iter()
             .any(|kind| cx.objects.labeled(namespace, kind, &labels).iter().any(is_of_instance))
+}
+
+/// The claims of a shard, which may no longer exist.
+pub fn claims(namespace: &str, shard: &names::Shard<'_>, cx: &Context) -> Vec<(ObjectKey, Observed)> {
+    cx.objects.labeled(namespace, "PersistentVolumeClaim", &Labels::of_shard(shard).selector())
 }
 
 /// The shard from whose backups a shard is restored.
@@ -206,16 +214,20 @@ fn repository_of(source: &MultiShard) -> Option<Repository> {
 /// The location of the source's backups: from `restoreFrom`, from the MultiShard of the source, or the volume that
 /// such a shard had.
 fn source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Repository> {
-    let names = source_names(shard, from);
+    let (namespace, names) = (shard.namespace_str(), source_names(shard, from));
     if let Some(repository) = &from.repository {
         let bucket = repository.s3.clone();
         let bucket = bucket.map(|s3| Repository::Bucket { prefix: s3.shard_prefix(&names), s3 });
-        let claim = repository.claim.clone();
-        let claim =
-            claim.map(|claim| Repository::Volume { claim: claim.name, path: claim.path, beside: None });
+        let claim = repository.claim.clone().map(|claim| {
+            let is_user =
+                |it: &MultiShard| it.namespace_str() == namespace && it.spec.backup_claim() == claim.name;
+            match cx.stores.shards.find(is_user).map(|user| Repository::of(&user.spec)) {
+                Some(Repository::Volume { beside, .. }) => Repository::of_claim(claim, beside),
+                _ => Repository::of_claim(claim, None),
+            }
+        });
         return bucket.or(claim);
     }
-    let namespace = shard.namespace_str();
     let name = names.name();
     let live = cx.stores.shards.find(|other| {
         other.namespace().as_deref() == Some(namespace)
@@ -225,9 +237,13 @@ fn source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Reposi
     if let Some(live) = live {
         return repository_of(&live);
     }
+    // After a move to another volume, only the user knows which one is current.
     let claim = names.backup();
+    let has_moved = claims(namespace, &names, cx)
+        .iter()
+        .any(|(key, _)| key.name.ends_with("-backup") && key.name != claim);
     let exists = cx.objects.get(&ObjectKey::new("PersistentVolumeClaim", namespace, &claim)).is_some();
-    exists.then_some(Repository::Volume { claim, path: None, beside: None })
+    (exists && !has_moved).then_some(Repository::Volume { claim, path: None, beside: None, key: None })
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
-use multigres_planner::shard::{Decision, ShardState, Wait};
+use multigres_planner::shard::{Answer, Decision, ShardState, Wait};
 
 use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
@@ -95,6 +95,7 @@ pub async fn report(
         conditions: [
             rewritten(&containers).filter(|_| !state.is_paused),
             restore.condition,
+            restore.recovered,
             backed_up,
             inspected.overridden,
             filling(&volumes),
@@ -107,9 +108,6 @@ pub async fn report(
         next_poll: polls.then(|| if is_busy { fast_poll(decision.without_primary) } else { POLL_INTERVAL }),
     };
     let before = shard.status.clone().unwrap_or_default();
-    let answered = shard.spec.switchover.as_ref().zip(decision.switchover).map(|(request, answer)| {
-        SwitchoverStatus { at: request.at.clone(), ended: answer.has_ended, message: answer.message }
-    });
     let version = cx.memory.with(shard, |known| known.password.version.clone());
     let (logical_slots, following_slots) =
         slots::of(shard, cx, &state).map(|slots| (slots.logical, slots.following)).unzip();
@@ -125,7 +123,7 @@ pub async fn report(
         roles: logins.roles.unwrap_or(before.roles),
         password_version: version.or(before.password_version),
         bucket_credentials: bucket_credentials.or(before.bucket_credentials),
-        switchover: answered.or(before.switchover),
+        switchover: answered(shard, decision.switchover).or(before.switchover),
         configuration: inspected.reload.confirmed,
         volumes,
         grown_volumes: growth.reached,
@@ -134,6 +132,12 @@ pub async fn report(
         ..before
     };
     (Some(found), report)
+}
+
+/// The answer to the shard's request for a switchover.
+fn answered(shard: &MultiShard, answer: Option<Answer>) -> Option<SwitchoverStatus> {
+    let (request, answer) = shard.spec.switchover.as_ref().zip(answer)?;
+    Some(SwitchoverStatus { at: request.at.clone(), ended: answer.has_ended, message: answer.message })
 }
 
 /// True while work goes on whose end no watch reports.

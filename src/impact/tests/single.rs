@@ -1,18 +1,31 @@
-//! The smallest cluster of the docs, which the end-to-end tests also run.
+//! A single instance, as the end-to-end tests run it.
+
+use multigres_webhooks::defaulting;
+use multigres_webhooks::fast::json;
 
 use super::*;
 
 const SMALLEST: &str = include_str!("../../../tests/e2e/single.yaml");
 
 #[test]
-fn it_has_three_pods_and_no_shared_volume() {
-    assert!(include_str!("../../../docs/single-instance.md").contains(SMALLEST));
-    let mut smallest: MultigresCluster = serde_saphyr::from_str(SMALLEST).unwrap();
-    smallest.spec.workload_revision = Some(multigres_crds::revision::NEWEST);
-    let built = parts(resolve::children(&smallest), &Environment::default());
-    assert_eq!(built.values().map(Built::pods).sum::<i64>(), 3);
-    let objects = render(&smallest, &Environment::default());
-    assert!(objects.iter().all(|object| !object.body.to_string().contains("ReadWriteMany")));
+fn the_short_manifests_of_the_docs_have_their_pods_and_no_shared_volume() {
+    let pages =
+        [(include_str!("../../../docs/single-instance.md"), 2), (include_str!("../../../README.md"), 9)];
+    for (page, pods) in pages {
+        let text = page.split("```yaml\n").nth(1).unwrap().split("```").next().unwrap();
+        let mut manifest: Value = serde_saphyr::from_str(text).unwrap();
+        let defaults = json::of(&manifest["spec"], |spec| defaulting::cluster(spec, json::Json::NULL));
+        json_patch::patch(&mut manifest, &defaults.patch).unwrap();
+        let objects = render(&cluster(manifest), &Environment::default());
+        let workloads =
+            objects.iter().filter(|it| ["Deployment", "StatefulSet"].contains(&&*it.resource.kind));
+        assert_eq!(
+            workloads.map(|it| it.body["spec"]["replicas"].as_i64().unwrap()).sum::<i64>(),
+            pods,
+            "{text}"
+        );
+        assert!(objects.iter().all(|object| !object.body.to_string().contains("ReadWriteMany")));
+    }
 }
 
 #[test]

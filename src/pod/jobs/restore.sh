@@ -4,6 +4,8 @@
 #         of the source, read-only.
 # backup  takes the first backup of the new shard, from which its poolers start. This container has only the repository of
 #         the new shard.
+# recover is like `data` for a shard that comes back from its own repository, and ends early if that is empty.
+# resume  is like `backup` for such a shard. It removes nothing that was there.
 # drill   restores the newest backup with all WAL, and reads all data once.
 #
 # Further arguments are passed to `pgbackrest restore`. Each finished step leaves a mark on the volume, so that the next pod
@@ -145,7 +147,16 @@ find_sets() {
     [ -z "$lost" ] || [ -n "$sets" ] || fail 'all backups are missing in the repository'
 }
 
+# pgBackRest's own words would not name the key.
+check_key() {
+    info=$(pgbackrest --output=json --log-level-console=off info) || fail 'the backups cannot be listed'
+    case $info in
+    *CryptoError* | *FormatError*) fail 'the encryption key is wrong or missing, or the index is damaged; correct encryptionKeySecretRef, or its Secret' ;;
+    esac
+}
+
 recover() {
+    check_key
     case " $* " in
     *" --type=name "*)
         # A restore point may be older than the newest backup, and repositories do not list restore points.
@@ -312,10 +323,59 @@ backup() {
     [ "$(count true)" = 1 ] || fail 'the backup is not complete'
 }
 
+# Takes the repository for this cluster. Its former owner has a minute to notice.
+take_over() {
+    [ "${PGBACKREST_REPO1_TYPE:-}" != s3 ] || [ -e /etc/pgctld/mark_bucket.sh ] || fail 'the mark of this cluster is not known yet'
+    # The former owner goes on if this cluster cannot read its backups.
+    check_key
+    export IS_NEW='' RESTORES=1
+    claim
+    [ -z "${FORMER_OWNER:-}" ] || sleep 60
+}
+
+# Only a repository that can be listed, and has nothing of pgBackRest, counts as empty.
+look() {
+    rm -f "$STATE/empty"
+    files=$(pgbackrest --log-level-console=off --log-level-stderr=error repo-ls)
+    for file in $files; do
+        case $file in archive | backup) break ;; *) file='' ;; esac
+    done
+    if [ -z "$files" ] || [ -z "$file" ]; then
+        touch "$STATE/empty"
+        line "$NO_BACKUPS" >"$STATE/result"
+        exit 0
+    fi
+    check_key
+    size=$(backups | tail -n 1 | cut -d ' ' -f 2)
+    [ -n "$size" ] || fail 'the repository has files, but no backup can be read. Repair it, or use another location for a new database'
+    room=$(($(stat -f -c '%b * %S' /data)))
+    [ -z "${MAY_GROW:-}" ] || [ "$room" -gt $((size * 5 / 4)) ] || fail "the volume is too small, and grows to $((size * 3 / 2)) bytes"
+}
+
+# Adds a backup of the new timeline. Instances start from the newest one, and the older ones have the former cohort.
+resume() {
+    for history in "$PGDATA"/pg_wal/*.history; do :; done
+    JOB_ID=$JOB_ID-${history##*/}
+    pgbackrest archive-push "$history"
+    start -c archive_mode=on -c "'archive_command=pgbackrest archive-push %p'"
+    pgbackrest --type=full --annotation=table_group="$TABLE_GROUP" --annotation=shard="$SHARD" --annotation=job_id="$JOB_ID" backup
+    set=$(sed -n 's/.*new backup label = //p' "$STATE/multigres-backup.log" | tail -n 1)
+    pgbackrest --set="$set" --output=text --verbose verify >"$STATE/verify"
+    if ! grep -q "backup: $set, status: valid" "$STATE/verify"; then
+        pgbackrest --set="$set" --repo1-retention-archive=9999999 expire
+        fail 'the backup that was made is damaged'
+    fi
+    stop
+}
+
 part=$1
 shift
+if [ "$part" = recover ]; then
+    take 'mark the repository' take_over
+    run 'look for backups' look
+fi
 case $part in
-data)
+data | recover)
     take 'restore the backup' recover "$@"
     [ -n "$runs" ] || start -c archive_mode=off
     take 'rename the database' rename
@@ -331,6 +391,12 @@ backup)
     start -c archive_mode=on -c "'archive_command=pgbackrest archive-push %p'"
     take 'make the first backup' backup
     stop
+    ;;
+resume)
+    [ ! -e "$STATE/empty" ] || exit 0
+    export IS_NEW=''
+    run 'check the mark' claim
+    take 'make the first backup' resume
     ;;
 drill)
     take 'restore the backup' recover "$@"

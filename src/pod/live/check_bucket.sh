@@ -23,7 +23,7 @@ if [ "$MOVES_TO" = "$PGBACKREST_REPO1_S3_ENDPOINT $PGBACKREST_REPO1_S3_REGION $p
 else
     # The backups belong to an instance that has started before, for example from a retained volume.
     [ -n "$IS_NEW" ] && [ ! -e /data/pg_data ] && [ ! -e "$PASSED" ] || exit 0
-    taken='has the backups of another database. Create the database with another keyPrefix, and with restoreFrom if it needs their data'
+    taken='has the backups of another database. Create the database with another keyPrefix. If it is that one, delete it and its empty volumes, and create it with backup.ifExists: Restore'
     MOVES_TO=
 fi
 

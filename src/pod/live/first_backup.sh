@@ -24,7 +24,7 @@ for file in $files; do
 done
 if [ -n "${PGBACKREST_REPO1_HOST:-}" ]; then
     # `repo-rm` fails on the repository of another host.
-    run stop && run --force stanza-delete || :
+    ! run stop || run --force stanza-delete || :
     run start
     exit 1
 fi

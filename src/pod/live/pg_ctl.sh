@@ -168,7 +168,7 @@ if [ "$1" = start ]; then
     # After `ALTER SYSTEM RESET ALL`, the server would discard its WAL.
     [ ! -e "$INITIALIZED" ] || set -- "$@" -o "-c archive_mode=on"
     push="pgbackrest --stanza=multigres --config=$BACKUP_SETTINGS archive-push"
-    [ -z "${WAL_PROCESSES:-}" ] || set -- "$@" -o "-c 'archive_command=sh $directory/archive_wal.sh %p $push'"
+    [ -z "${WAL_PROCESSES:-}${OWN_SETTINGS:-}" ] || set -- "$@" -o "-c 'archive_command=sh $directory/archive_wal.sh %p $push'"
 
     if [ -n "${POSTGRESQL_LOG:-}" ]; then
         # The last option counts. pgctld names a file in the data, which would be part of each backup.

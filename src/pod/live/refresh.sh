@@ -11,11 +11,22 @@ says() {
     IFS= read -r said <"$1" && [ "$said" = "$2" ]
 }
 
+# Gives the superusers of a primary the $password of the Secret. No standby can log in until then, so this waits for none.
+reset_password() {
+    [ ! -e "$PGDATA/standby.signal" ] && server_is ready || return 0
+    said=$(PGPASSWORD=$password PGCONNECT_TIMEOUT=3 psql -Xwq -h localhost -p "$PORT" -U "$POOLER_ROLE" -d postgres -c '\q' 2>&1)
+    [ "${said#*password authentication failed}" != "$said" ] || return 0
+    printf '%s\n' "$password" "$password" "$password" "$password" | timeout 10 psql -Xwq -h "$SOCKETS" -p "$PORT" -U "$POOLER_ROLE" \
+        -d postgres -c 'set synchronous_commit = local; set password_encryption = "scram-sha-256"' -c '\password postgres' \
+        -c "\\password $POOLER_ROLE" && echo 'The superuser has the password of the Secret.'
+}
+
 # Lets a standby log in to its primary. libpq reads the file for each connection.
 refresh_password() {
     IFS= read -r password <"$POSTGRES_PASSWORD_FILE"
     [ -s "$PASSWORDS" ] && ! says "$PASSWORDS" "*:*:*:*:$password" || return 0
     password=$(tr -d '\r\n' <"$POSTGRES_PASSWORD_FILE") && ! says "$PASSWORDS" "*:*:*:*:$password" || return 0
+    [ ! -e "${PASSWORD_RESET:-/var/run/secrets/password-reset/key}" ] || reset_password
     # PostgreSQL logs each refused login, so there is at most one in ten seconds.
     period=$(($(date +%s) / 10))
     ! says "$PASSWORDS.refused" "$period" || return 0

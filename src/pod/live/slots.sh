@@ -60,12 +60,14 @@ forget_slot() {
     true >"$FOLLOWER"
 }
 
-# The stream ends for a moment, so the standbys take turns.
+# The stream ends for a moment, so the standbys take turns. The sender of a former pod may still hold the slot.
 follow() {
     is_created=$(ask_primary "select case when exists (select from pg_replication_slots where slot_name = '$own' and invalidation_reason is null)
           then true else pg_create_physical_replication_slot('$own') is not null end
         where not pg_is_in_recovery() and current_setting('synchronized_standby_slots') <> '' and not exists (
-          select from pg_replication_slots where $OURS and slot_name <> '$own' and not active and inactive_since > now() - interval '3 s')")
+          select from pg_replication_slots where $OURS and slot_name <> '$own' and not active and inactive_since > now() - interval '3 s')
+          and not exists (select from pg_replication_slots join pg_stat_replication held on held.pid = active_pid
+            join pg_stat_replication newer using (application_name) where slot_name = '$own' and newer.pid <> held.pid)")
     [ "$is_created" != t ] || reload_after use_slot
 }
 
@@ -87,7 +89,7 @@ look() {
     with chosen as (select current_setting('synchronized_standby_slots') as name),
     standbys as (select slot_name, flush_lsn from pg_replication_slots join pg_stat_replication on pid = active_pid
       where $OURS and sync_state in ('sync', 'quorum') and flush_lsn >= '$1')
-    select 'lead', name, coalesce((select slot_name from standbys order by slot_name = name desc, flush_lsn desc limit 1), '$PAUSE'),
+    select 'lead', coalesce(substring(name from '^\w+\Z'), '-'), coalesce((select slot_name from standbys order by slot_name = name desc, flush_lsn desc limit 1), '$PAUSE'),
       coalesce((select max(flush_lsn) from standbys), '$1')
     from chosen, multigres.current_rule where not pg_is_in_recovery() and coordinator_term >= coalesce(substring(
       pg_read_file('$PROMISE', 0, 4096, true) from '(?i)revoked_?below_?term[^0-9]*([0-9]+)')::int8, 0)
@@ -127,7 +129,7 @@ prepare() {
         forget_slot && await_slot "$PAUSE" && true >"$HAD_COPIES"
     elif [ -e "$HAD_COPIES" ] && ! has_postmaster; then
         # SQL cannot drop a copy. After a promotion, its consumer could skip commits.
-        rm -rf "$PGDATA"/pg_replslot/multigres_* || return
+        rm -rf "$PGDATA"/pg_replslot/multigres_of_* "$PGDATA/pg_replslot/$PAUSE" || return
         [ ! -f "$PGDATA/standby.signal" ] || rm -rf "$PGDATA"/pg_replslot/* "$HAD_COPIES"
     fi
 }

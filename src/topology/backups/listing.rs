@@ -73,6 +73,14 @@ impl<'a> Listing<'a> {
             Some(0 | 2 | 6) => {}
             // Without its directory, and without its files.
             Some(1 | 3) => return Err(Fault::Missing),
+            _ if status["message"]
+                .as_str()
+                .is_some_and(|it| it.contains("CryptoError") || it.contains("FormatError")) =>
+            {
+                let why = "its encryption key is wrong or missing, or its index is damaged; put the first key into the \
+                           Secret of encryptionKeySecretRef, and delete the pods that started with another";
+                return Err(Fault::Unusable(why.to_owned()));
+            }
             _ => {
                 // Further lines differ in each request to a bucket, and would change the status each time.
                 let lines: Vec<&str> =

@@ -11,6 +11,7 @@ mod clients;
 mod copies;
 mod corrections;
 mod direct;
+mod disasters;
 mod elections;
 mod etcd;
 pub mod external;
@@ -80,6 +81,7 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
         administration::NAMESPACE,
         boundary::NAMESPACE,
         cell_etcd::NAMESPACE,
+        disasters::NAMESPACE,
         elections::NAMESPACE,
         etcd::NAMESPACE,
         external::NAMESPACE,
@@ -289,6 +291,8 @@ pub const SCENARIOS: &[Scenario] = &[
         repository::backups_move_to_a_server_and_another_class,
         "A stored cluster gets a server for its backups"
     ),
+    scenario!(disasters::the_same_manifest_finds_its_backups, "A namespace is lost twice"),
+    scenario!(disasters::volumes_are_enough, "A cluster is created again on its volumes"),
     scenario!(copies::a_slow_restore_shows_its_progress, "The Job of a restore is slow"),
     scenario!(copies::copies_are_compared, "The speed of copies, and that of plain pgBackRest"),
     scenario!(
@@ -362,6 +366,8 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(etcd::a_member_that_lost_its_volume_is_replaced, "An etcd member loses its volume"),
     scenario!(etcd::members_are_added_and_removed, "The number of etcd members changes"),
     scenario!(online::the_status_was_always_correct, "Errors of the status"),
+    scenario!(disasters::another_control_plane_takes_over, "Another Kubernetes cluster gets the bucket")
+        .on(NodeOptions::default),
     scenario!(certificates::a_pair_outlives_its_certificate, "The certificate of two instances expires")
         .on(NodeOptions::default),
     soak!(idle_cost::idle_clusters_are_compared, "The start and the CPU time of idle clusters")

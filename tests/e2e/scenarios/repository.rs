@@ -148,7 +148,7 @@ pub async fn backups_move_to_a_bucket(bench: &mut Bench) -> anyhow::Result<()> {
 /// The server first gets the volume that the instances have shared, with its backups. The next volume grows by itself.
 pub async fn backups_move_to_a_server_and_another_class(bench: &mut Bench) -> anyhow::Result<()> {
     const SERVED: &str = "    backupServer: true\n";
-    const FILLS: &str = "create table filler as select sha512(i::text::bytea), sha512(('-' || i)::bytea) from generate_series(1, 300000) i";
+    const FILLS: &str = "create table filler as select sha512(i::text::bytea) || sha512(('-' || i)::bytea) from generate_series(1, 300000) i";
     let mut cluster = alone(bench, on_a_volume("served")).await?;
     let first = backed_up(&cluster).await?.backups().recoverable;
     let episode = Episode::begin(&cluster, "backups get a server");

@@ -50,7 +50,7 @@ pub async fn a_consumer_follows_the_primary(bench: &mut Bench) -> anyhow::Result
     } else {
         "us-east-1"
     };
-    let preference = format!("primaryPreference: {{cells: [{other}], afterSeconds: 1}}");
+    let preference = format!("primaryPreference: {{cells: [{other}], afterSeconds: 10}}");
     cluster.change(&[(STAYS, &preference)]).await?;
     cluster.until("the primary is in its cell", |seen| cell(seen).as_deref() == Some(other)).await?;
     cluster.change(&[(&preference, STAYS)]).await?;

@@ -42,18 +42,11 @@ pub const CASES: &[Case] = &[
     (
         "C13",
         |c| *volume(c) = json!({}),
-        &[
-            (
-                "Required",
-                "spec.databases.templates[0].spec.pools[0].primary.dataVolumeClaimTemplate.accessModes",
-                "the volume has no access mode",
-            ),
-            (
-                "Required",
-                "spec.databases.templates[0].spec.pools[0].primary.dataVolumeClaimTemplate.resources.requests.storage",
-                "the volume has no size",
-            ),
-        ],
+        &[(
+            "Required",
+            "spec.databases.templates[0].spec.pools[0].primary.dataVolumeClaimTemplate.resources.requests.storage",
+            "the volume has no size",
+        )],
     ),
     (
         "C13",

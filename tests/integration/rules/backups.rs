@@ -124,6 +124,21 @@ fn restored_from_directory(cluster: &mut Value, path: &str) {
 
 /// Cases of new clusters in the namespace of the source.
 pub const CASES: &[Case] = &[
+    ("B11", |c| c["spec"]["databases"]["backupServer"] = json!(true), &[]),
+    (
+        "B11",
+        |c| {
+            c["spec"]["workloadRevision"] = json!(7);
+            c["spec"]["databases"]["backupServer"] = json!(true);
+        },
+        &[("Forbidden", "spec.databases.backupServer", "set workloadRevision to 8")],
+    ),
+    ("B12", |c| c["spec"]["backup"] = json!({"ifExists": "Restore"}), &[]),
+    (
+        "B12",
+        |c| c["spec"]["backup"] = json!({"takeOverFrom": "../elsewhere"}),
+        &[("Invalid", "spec.backup.takeOverFrom", "is not a mark")],
+    ),
     ("B03", |c| scheduled(c, "0 2 * * *", "Europe/Berlin"), &[]),
     (
         "B03",

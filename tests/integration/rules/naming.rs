@@ -214,7 +214,7 @@ pub const CASES: &[Case] = &[
     (
         "C22",
         |c| {
-            let annotations = json!({"app.kubernetes.io/instance": "sound"});
+            let annotations = json!({"multigres.com/cell": "sound"});
             cell(c)["spec"]["multiGateway"]["service"]["annotations"] = annotations;
             pool(c, 0)["podLabels"] = json!({"job-name": "sound", "multigres.com/shard": "0-inf"});
             c["spec"]["admin"]["spec"] =
@@ -228,8 +228,8 @@ pub const CASES: &[Case] = &[
             ),
             (
                 "Forbidden",
-                "spec.cells.templates[0].spec.multiGateway.service.annotations[app.kubernetes.io/instance]",
-                "begin with \"app.kubernetes.io/\" are reserved",
+                "spec.cells.templates[0].spec.multiGateway.service.annotations[multigres.com/cell]",
+                "begin with \"multigres.com/\" are reserved",
             ),
             (
                 "Forbidden",

@@ -1,4 +1,5 @@
 # shellcheck shell=sh
+# shellcheck disable=SC2030,SC2031 # Each server has its variables in a subshell.
 # Three real servers with `slots.sh`, and the statements of their poolers. Prints what a consumer gets. $SOURCE is the directory src.
 set -eu
 PGDATA=${PGDATA%/}

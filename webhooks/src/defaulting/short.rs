@@ -16,13 +16,27 @@ fn databases(spec: Json<'_>) -> impl Iterator<Item = Json<'_>> {
         .filter_map(|template| template.field("spec"))
 }
 
+fn needs_default_cell<'a>(database: Json<'a>) -> bool {
+    let list = |of: Json<'a>, path: &[&str]| of.at(path).unwrap_or(Json::NULL).items();
+    let of_groups =
+        list(database, &["tableGroups"]).flat_map(|group| list(group, &["shardTemplate", "pools"]));
+    let mut cells = list(database, &["pools"])
+        .chain(of_groups)
+        .map(|pool| pool.field("cell").and_then(Json::text))
+        .peekable();
+    if cells.peek().is_none() {
+        return ["instances", "storage"].iter().any(|field| database.field(field).is_some());
+    }
+    cells.any(|cell| ["", defaults::CELL].contains(&cell.unwrap_or_default()))
+}
+
 /// The value of [`PATH`] after defaulting.
 fn flag(spec: Json<'_>, old: Json<'_>) -> Option<bool> {
     let is_short = || {
         old.is_null()
             && spec.at(&["cells", "templates"]).unwrap_or(Json::NULL).items().next().is_none()
             && is_managed(spec.at(&["cells", "managed"]).and_then(Json::flag))
-            && databases(spec).next().is_some()
+            && databases(spec).any(needs_default_cell)
     };
     let written = |spec: Json<'_>| spec.at(&PATH).and_then(Json::flag);
     written(spec).or_else(|| written(old)).or_else(|| is_short().then_some(true))

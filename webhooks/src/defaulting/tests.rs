@@ -513,15 +513,19 @@ fn a_short_cluster_gets_a_small_etcd_and_keeps_its_defaults_in_the_long_form() {
     for (instances, members) in [(1, 1), (3, 3)] {
         let database = json!({"name": "app", "spec": {"instances": instances, "storage": "30Gi"}});
         let mut stored = json!({"spec": {"databases": {"templates": [database]}}});
-        let patch = json::of(&stored["spec"], |spec| cluster(spec, Json::NULL)).patch;
+        let patch = defaults_of(&stored, None).patch;
         json_patch::patch(&mut stored, &patch).unwrap();
-        let (etcd, databases) = (&stored["spec"]["globalTopoServer"]["managedSpec"], &stored["spec"]["databases"]);
+        let (etcd, databases) =
+            (&stored["spec"]["globalTopoServer"]["managedSpec"], &stored["spec"]["databases"]);
         assert_eq!((&etcd["replicas"], &databases["defaultDatabase"]), (&json!(members), &json!("app")));
         assert_eq!(etcd["dataVolumeClaimTemplate"]["resources"]["requests"]["storage"], "1Gi");
-        assert_eq!((&databases["templates"], &databases["backupVolumeSize"]), (&json!([database]), &json!("80Gi")));
+        assert_eq!(
+            (&databases["templates"], &databases["backupVolumeSize"]),
+            (&json!([database]), &json!("80Gi"))
+        );
 
         let mut long = json!({"spec": {"cells": {"templates": [{"name": "main"}]}, "databases": {"templates": [database]}}});
-        let patch = json::of(&long["spec"], |spec| json::of(&stored["spec"], |old| cluster(spec, old))).patch;
+        let patch = defaults_of(&long, Some(&stored)).patch;
         json_patch::patch(&mut long, &patch).unwrap();
         long["spec"]["cells"].as_object_mut().unwrap().remove("templates");
         assert_eq!(long, stored);
@@ -531,9 +535,11 @@ fn a_short_cluster_gets_a_small_etcd_and_keeps_its_defaults_in_the_long_form() {
 #[test]
 fn an_image_of_a_team_gets_pgctld_from_revision_8_on() {
     let own = "example.com/team/db:17";
-    for (image, revision, expected) in
-        [(own, 7, own), (own, 8, defaults::POSTGRES_IMAGE), ("example.com/pgctld:1", 8, "example.com/pgctld:1")]
-    {
+    for (image, revision, expected) in [
+        (own, 7, own),
+        (own, 8, defaults::POSTGRES_IMAGE),
+        ("example.com/pgctld:1", 8, "example.com/pgctld:1"),
+    ] {
         assert_eq!(pgctld_image(Some(image), Some(revision)), expected);
     }
 }

@@ -324,6 +324,11 @@ pub(super) fn backups<'a>(path: &Path<'_>, backup: Option<&'a Backup>, visit: Vi
     let path = path.field("backup");
     visit(&path, Field::Backup(backup));
     bucket(&path, backup.s3.as_ref(), visit);
+    if let Some(key) =
+        backup.filesystem.as_ref().and_then(|volume| volume.encryption_key_secret_ref.as_deref())
+    {
+        secret_key(&path.field("filesystem.encryptionKeySecretRef"), key, visit);
+    }
 }
 
 pub(super) fn restore<'a>(path: &Path<'_>, from: Option<&'a RestoreFrom>, visit: Visit<'_, 'a>) {
@@ -335,6 +340,9 @@ pub(super) fn restore<'a>(path: &Path<'_>, from: Option<&'a RestoreFrom>, visit:
     bucket(&path, repository.s3.as_ref(), visit);
     if let Some(claim) = &repository.claim {
         visit(&path.field("claim.name"), Field::Name(&claim.name));
+        if let Some(key) = &claim.encryption_key_secret_ref {
+            secret_key(&path.field("claim.encryptionKeySecretRef"), key, visit);
+        }
     }
 }
 
@@ -348,6 +356,9 @@ fn bucket<'a>(path: &Path<'_>, s3: Option<&'a S3Backup>, visit: Visit<'_, 'a>) {
     let Some(s3) = s3 else { return };
     let path = path.field("s3");
     visit(&path, Field::Bucket(s3));
+    if let Some(key) = &s3.encryption_key_secret_ref {
+        secret_key(&path.field("encryptionKeySecretRef"), key, visit);
+    }
     if let Some(keys) = &s3.credentials_keys {
         let path = path.field("credentialsKeys");
         for (field, key) in keys.fields().into_iter().filter_map(|(field, key)| Some((field, key?))) {

@@ -1,6 +1,7 @@
 //! Rules for the location of backups.
 
 mod bucket;
+pub(crate) mod disasters;
 pub(crate) mod server;
 
 use std::collections::BTreeSet;
@@ -54,7 +55,7 @@ rule!(
 
 rule!(
     /// The durability policy cannot change once there may be data, since Multigres reads it only when a shard is
-    /// bootstrapped. The location of backups can then change only from `workloadRevision` 6 on.
+    /// bootstrapped. The location of backups can then change only from `workloadRevision` 6 on, and their encryption only with it.
     U11 = cluster: bootstrap_stays, child: backups_stay
 );
 
@@ -125,6 +126,14 @@ fn check_move(
 ) -> Option<String> {
     let (new, old) = (Location(new), Location(old));
     if new == old {
+        if new.0.encryption_key().is_some() != old.0.encryption_key().is_some() {
+            let message = "the encryption of existing backups cannot change; move them with another keyPrefix or filesystem.name";
+            report.error(path, Reason::Forbidden, "encryptionKeySecretRef", message);
+        } else if new.0.encryption_key() != old.0.encryption_key() {
+            report.warn(
+                "encryptionKeySecretRef must lead to the same key as before, or nothing is archived any more",
+            );
+        }
         return None;
     }
     if can_move {

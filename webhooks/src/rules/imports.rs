@@ -13,6 +13,7 @@ use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::{DATABASES, View};
 use crate::knowledge::lookup::Known;
 use crate::report::{Reason, quote};
+use crate::rules::backups::disasters::may_come_back;
 use crate::rules::corrections::may_correct_database;
 use crate::rules::requested_backups::{Missing, missing};
 use crate::rules::text::suggestion;
@@ -155,6 +156,10 @@ fn source_is_there(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                 );
                 report.error(path, Reason::Forbidden, database, message);
             }
+            return;
+        }
+        // After a disaster, the source may be gone for good.
+        if may_come_back(cx.new.spec(), &template.spec) {
             return;
         }
         if cluster == own && cx.new.knows(&DATABASES) {

@@ -100,8 +100,13 @@ mod tests {
                 ),
                 (admin("podAnnotations", json!({"job-name": "a"})), &[]),
                 (
-                    admin("podLabels", json!({"app.kubernetes.io/version": "1", "app.kubernetes.io/name": "a"})),
-                    &["app.kubernetes.io/name keeps the operator's value (spec.admin.spec.podLabels[app.kubernetes.io/name])"],
+                    admin(
+                        "podLabels",
+                        json!({"app.kubernetes.io/version": "1", "app.kubernetes.io/name": "a"}),
+                    ),
+                    &[
+                        "app.kubernetes.io/name keeps the operator's value (spec.admin.spec.podLabels[app.kubernetes.io/name])",
+                    ],
                 ),
                 (monitor(json!({"app.kubernetes.io/instance": "a", "job-name": "b"})), &[]),
                 (
@@ -120,9 +125,7 @@ mod tests {
                         "podAnnotations",
                         json!({"kubectl.kubernetes.io/restartedAt": "now", "app.kubernetes.io/name": "x"}),
                     ),
-                    &[
-                        "Forbidden spec.admin.spec.podAnnotations[kubectl.kubernetes.io/restartedAt]",
-                    ],
+                    &["Forbidden spec.admin.spec.podAnnotations[kubectl.kubernetes.io/restartedAt]"],
                 ),
                 (
                     at(
@@ -132,9 +135,9 @@ mod tests {
                     &[],
                 ),
                 (
-                    at("/spec/cells/templates/0/spec", service(json!({"app.kubernetes.io/instance": "x"}))),
+                    at("/spec/cells/templates/0/spec", service(json!({"multigres.com/cell": "x"}))),
                     &[
-                        "Forbidden spec.cells.templates[0].spec.multiGateway.service.annotations[app.kubernetes.io/instance]",
+                        "Forbidden spec.cells.templates[0].spec.multiGateway.service.annotations[multigres.com/cell]",
                     ],
                 ),
                 (

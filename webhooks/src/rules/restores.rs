@@ -20,12 +20,13 @@ pub(crate) use self::libraries::W41;
 pub(super) use self::libraries::preloaded;
 use self::range::{Unreachable, begin_of, last_moment, offers_nothing, position, unreachable};
 pub(super) use self::shards::all_have_volumes;
-use crate::document::path::Path;
+use crate::document::path::{FieldPath, Path};
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{Database, View};
 use crate::knowledge::lookup::Known;
 use crate::report::{Reason, quote};
+use crate::rules::backups::disasters::may_come_back;
 use crate::rules::images::PostgresImage;
 use crate::rules::names::problem_with_database;
 use crate::rules::requested_backups::{Missing, missing};
@@ -192,7 +193,12 @@ fn source_is_there(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             let missing = missing(cx.lookup, namespace, cluster, database);
             if !missing.is_empty() && !shards::match_retained_volumes(cx, path, restore, report) {
                 for Missing { field, name, message } in missing {
-                    report.error(&path.field(field), Reason::NotFound, name, message);
+                    // After a disaster, the source may be gone for good.
+                    if may_come_back(cx.new.spec(), &restore.database.template.spec) {
+                        report.warn_of(&FieldPath::from(&path.field(field)), message);
+                    } else {
+                        report.error(&path.field(field), Reason::NotFound, name, message);
+                    }
                 }
                 return;
             }
@@ -233,7 +239,7 @@ fn repositories_are_apart(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         };
         let location = backup_location(cx.new.spec(), spec);
         if let Some(claim) = repository.claim.as_ref().filter(|_| location.s3.is_none())
-            && is_own_volume(restore.database, own, &claim.name)
+            && is_own_volume(&cx.new, restore.database, &claim.name)
         {
             let message = format!(
                 "{} holds the backups to restore, and the new database would store its own there too; give the new \
@@ -259,11 +265,14 @@ fn repositories_are_apart(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 /// True if a claim is the one on which a shard of a database has its backups.
-pub(super) fn is_own_volume(database: &Database<'_>, cluster: &str, claim: &str) -> bool {
+pub(super) fn is_own_volume(view: &View<'_>, database: &Database<'_>, claim: &str) -> bool {
+    let (cluster, volume) =
+        (view.identity().1, backup_location(view.spec(), &database.template.spec).volume_name());
     database.groups.iter().any(|group| {
         key_ranges(group.shards).iter().any(|shard| {
             let (database, table_group) = (database.template.name.as_str(), group.name);
-            names::Shard { cluster, database, table_group, shard }.backup() == claim
+            let names = names::Shard { cluster, database, table_group, shard };
+            volume.map_or_else(|| names.base(), |name| names.volume_base(name)).backup() == claim
         })
     })
 }

@@ -128,7 +128,7 @@ impl Removal<'_> {
             .claim
             .as_ref()
             .zip(self.source)
-            .is_some_and(|(claim, source)| is_own_volume(source, own, &claim.name))
+            .is_some_and(|(claim, source)| is_own_volume(self.old, source, &claim.name))
     }
 
     /// True if a restore still finds the backups. It finds volumes by name, but a bucket only through its database.

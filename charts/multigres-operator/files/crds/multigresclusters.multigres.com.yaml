@@ -87,29 +87,27 @@ spec:
                             nullable: true
                             properties:
                               nodeAffinity:
-                                description: Describes node affinity scheduling rules for the pod.
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                       properties:
                                         preference:
-                                          description: A node selector term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -119,18 +117,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -141,7 +138,7 @@ spec:
                                               type: array
                                           type: object
                                         weight:
-                                          description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -150,26 +147,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     properties:
                                       nodeSelectorTerms:
-                                        description: Required. A list of node selector terms. The terms are ORed.
+                                        description: As in a Pod.
                                         items:
-                                          description: A null or empty node selector term matches no objects.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -179,18 +174,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -206,32 +200,30 @@ spec:
                                     type: object
                                 type: object
                               podAffinity:
-                                description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -243,35 +235,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -283,22 +274,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -307,26 +298,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -338,35 +327,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -378,16 +366,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -395,32 +383,30 @@ spec:
                                     type: array
                                 type: object
                               podAntiAffinity:
-                                description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -432,35 +418,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -472,22 +457,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -496,26 +481,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -527,35 +510,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -567,16 +549,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -712,14 +694,46 @@ spec:
                     - cron
                     type: object
                   filesystem:
-                    description: A volume that all poolers of a shard share. Cannot be combined with `s3`.
+                    description: A volume for each shard. Cannot be combined with `s3`.
                     nullable: true
                     properties:
+                      encryptionKeySecretRef:
+                        description: |-
+                          The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                          It cannot be added, changed or removed later, except by a move to another location.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                      name:
+                        description: A part of the name of the claim. With another one, the backups move to a new volume, which may have another class.
+                        maxLength: 20
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      server:
+                        description: |-
+                          Lets a pod of its own serve the volume to the instances, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8.
+                          Default: false, or true if the claim has no `accessModes`. A single instance mounts its volume itself.
+                        nullable: true
+                        type: boolean
                       volumeClaimTemplate:
-                        description: The claim of the volume. `ReadWriteMany`, unless all poolers of a shard share a node.
+                        description: The claim of the volume. Without `server`, it is `ReadWriteMany`, unless all instances of a shard share a node.
                         properties:
                           accessModes:
-                            description: Access modes of the volume, for example `ReadWriteOnce`.
+                            description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                             items:
                               description: Access mode of a volume.
                               enum:
@@ -755,6 +769,15 @@ spec:
                             type: string
                         type: object
                     type: object
+                  ifExists:
+                    description: |-
+                      `Restore`: a database without volumes first looks at its location. If that has backups, it comes back with all that is
+                      archived, and goes on there. Needs `workloadRevision` 8. Default: `Refuse`, with which a bucket must be empty.
+                    enum:
+                    - Refuse
+                    - Restore
+                    nullable: true
+                    type: string
                   retention:
                     description: Number of backups that are kept.
                     nullable: true
@@ -836,6 +859,26 @@ spec:
                         required:
                         - name
                         type: object
+                      encryptionKeySecretRef:
+                        description: |-
+                          The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                          It cannot be added, changed or removed later, except by a move to another location.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
                       endpoint:
                         description: "URL of an S3-compatible service, without a path. Default: AWS."
                         maxLength: 253
@@ -898,9 +941,17 @@ spec:
                     maxItems: 16
                     nullable: true
                     type: array
+                  takeOverFrom:
+                    description: |-
+                      The mark of another cluster, from which this one takes its prefix in the bucket. Stop that cluster first. The
+                      status names the mark; see docs/disasters.md.
+                    maxLength: 200
+                    minLength: 1
+                    nullable: true
+                    type: string
                 type: object
               cells:
-                description: "The cells: failure domains, such as zones, each with its own gateway."
+                description: "The cells: failure domains, such as zones, each with its own gateway. Default: one cell, `main`."
                 properties:
                   managed:
                     description: "If true, the operator creates and manages a MultiCell for each template. Default: true."
@@ -1056,29 +1107,27 @@ spec:
                                   nullable: true
                                   properties:
                                     nodeAffinity:
-                                      description: Describes node affinity scheduling rules for the pod.
+                                      description: As in a Pod.
                                       properties:
                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                          description: As in a Pod.
                                           items:
-                                            description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                             properties:
                                               preference:
-                                                description: A node selector term, associated with the corresponding weight.
+                                                description: As in a Pod.
                                                 properties:
                                                   matchExpressions:
-                                                    description: A list of node selector requirements by node's labels.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: The label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: An array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1088,18 +1137,17 @@ spec:
                                                       type: object
                                                     type: array
                                                   matchFields:
-                                                    description: A list of node selector requirements by node's fields.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: The label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: An array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1110,7 +1158,7 @@ spec:
                                                     type: array
                                                 type: object
                                               weight:
-                                                description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                                description: As in a Pod.
                                                 format: int32
                                                 type: integer
                                             required:
@@ -1119,26 +1167,24 @@ spec:
                                             type: object
                                           type: array
                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                          description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                          description: As in a Pod.
                                           properties:
                                             nodeSelectorTerms:
-                                              description: Required. A list of node selector terms. The terms are ORed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A null or empty node selector term matches no objects.
                                                 properties:
                                                   matchExpressions:
-                                                    description: A list of node selector requirements by node's labels.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: The label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: An array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1148,18 +1194,17 @@ spec:
                                                       type: object
                                                     type: array
                                                   matchFields:
-                                                    description: A list of node selector requirements by node's fields.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: The label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: An array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1175,32 +1220,30 @@ spec:
                                           type: object
                                       type: object
                                     podAffinity:
-                                      description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                      description: As in a Pod.
                                       properties:
                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                          description: As in a Pod.
                                           items:
-                                            description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                             properties:
                                               podAffinityTerm:
-                                                description: Required. A pod affinity term, associated with the corresponding weight.
+                                                description: As in a Pod.
                                                 properties:
                                                   labelSelector:
-                                                    description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                    description: As in a Pod.
                                                     properties:
                                                       matchExpressions:
-                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                           properties:
                                                             key:
-                                                              description: key is the label key that the selector applies to.
+                                                              description: As in a Pod.
                                                               type: string
                                                             operator:
-                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                              description: As in a Pod.
                                                               type: string
                                                             values:
-                                                              description: values is an array of string values.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
@@ -1212,35 +1255,34 @@ spec:
                                                       matchLabels:
                                                         additionalProperties:
                                                           type: string
-                                                        description: matchLabels is a map of {key,value} pairs.
+                                                        description: As in a Pod.
                                                         type: object
                                                     type: object
                                                   matchLabelKeys:
-                                                    description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   mismatchLabelKeys:
-                                                    description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   namespaceSelector:
-                                                    description: A label query over the set of namespaces that the term applies to.
+                                                    description: As in a Pod.
                                                     properties:
                                                       matchExpressions:
-                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                           properties:
                                                             key:
-                                                              description: key is the label key that the selector applies to.
+                                                              description: As in a Pod.
                                                               type: string
                                                             operator:
-                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                              description: As in a Pod.
                                                               type: string
                                                             values:
-                                                              description: values is an array of string values.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
@@ -1252,22 +1294,22 @@ spec:
                                                       matchLabels:
                                                         additionalProperties:
                                                           type: string
-                                                        description: matchLabels is a map of {key,value} pairs.
+                                                        description: As in a Pod.
                                                         type: object
                                                     type: object
                                                   namespaces:
-                                                    description: namespaces specifies a static list of namespace names that the term applies to.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   topologyKey:
-                                                    description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                    description: As in a Pod.
                                                     type: string
                                                 required:
                                                 - topologyKey
                                                 type: object
                                               weight:
-                                                description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                description: As in a Pod.
                                                 format: int32
                                                 type: integer
                                             required:
@@ -1276,26 +1318,24 @@ spec:
                                             type: object
                                           type: array
                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                          description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                          description: As in a Pod.
                                           items:
-                                            description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                             properties:
                                               labelSelector:
-                                                description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                description: As in a Pod.
                                                 properties:
                                                   matchExpressions:
-                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: key is the label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: values is an array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1307,35 +1347,34 @@ spec:
                                                   matchLabels:
                                                     additionalProperties:
                                                       type: string
-                                                    description: matchLabels is a map of {key,value} pairs.
+                                                    description: As in a Pod.
                                                     type: object
                                                 type: object
                                               matchLabelKeys:
-                                                description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               mismatchLabelKeys:
-                                                description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               namespaceSelector:
-                                                description: A label query over the set of namespaces that the term applies to.
+                                                description: As in a Pod.
                                                 properties:
                                                   matchExpressions:
-                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: key is the label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: values is an array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1347,16 +1386,16 @@ spec:
                                                   matchLabels:
                                                     additionalProperties:
                                                       type: string
-                                                    description: matchLabels is a map of {key,value} pairs.
+                                                    description: As in a Pod.
                                                     type: object
                                                 type: object
                                               namespaces:
-                                                description: namespaces specifies a static list of namespace names that the term applies to.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               topologyKey:
-                                                description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                description: As in a Pod.
                                                 type: string
                                             required:
                                             - topologyKey
@@ -1364,32 +1403,30 @@ spec:
                                           type: array
                                       type: object
                                     podAntiAffinity:
-                                      description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                      description: As in a Pod.
                                       properties:
                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                          description: As in a Pod.
                                           items:
-                                            description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                             properties:
                                               podAffinityTerm:
-                                                description: Required. A pod affinity term, associated with the corresponding weight.
+                                                description: As in a Pod.
                                                 properties:
                                                   labelSelector:
-                                                    description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                    description: As in a Pod.
                                                     properties:
                                                       matchExpressions:
-                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                           properties:
                                                             key:
-                                                              description: key is the label key that the selector applies to.
+                                                              description: As in a Pod.
                                                               type: string
                                                             operator:
-                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                              description: As in a Pod.
                                                               type: string
                                                             values:
-                                                              description: values is an array of string values.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
@@ -1401,35 +1438,34 @@ spec:
                                                       matchLabels:
                                                         additionalProperties:
                                                           type: string
-                                                        description: matchLabels is a map of {key,value} pairs.
+                                                        description: As in a Pod.
                                                         type: object
                                                     type: object
                                                   matchLabelKeys:
-                                                    description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   mismatchLabelKeys:
-                                                    description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   namespaceSelector:
-                                                    description: A label query over the set of namespaces that the term applies to.
+                                                    description: As in a Pod.
                                                     properties:
                                                       matchExpressions:
-                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                           properties:
                                                             key:
-                                                              description: key is the label key that the selector applies to.
+                                                              description: As in a Pod.
                                                               type: string
                                                             operator:
-                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                              description: As in a Pod.
                                                               type: string
                                                             values:
-                                                              description: values is an array of string values.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
@@ -1441,22 +1477,22 @@ spec:
                                                       matchLabels:
                                                         additionalProperties:
                                                           type: string
-                                                        description: matchLabels is a map of {key,value} pairs.
+                                                        description: As in a Pod.
                                                         type: object
                                                     type: object
                                                   namespaces:
-                                                    description: namespaces specifies a static list of namespace names that the term applies to.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
                                                   topologyKey:
-                                                    description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                    description: As in a Pod.
                                                     type: string
                                                 required:
                                                 - topologyKey
                                                 type: object
                                               weight:
-                                                description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                description: As in a Pod.
                                                 format: int32
                                                 type: integer
                                             required:
@@ -1465,26 +1501,24 @@ spec:
                                             type: object
                                           type: array
                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                          description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                          description: As in a Pod.
                                           items:
-                                            description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                             properties:
                                               labelSelector:
-                                                description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                description: As in a Pod.
                                                 properties:
                                                   matchExpressions:
-                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: key is the label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: values is an array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1496,35 +1530,34 @@ spec:
                                                   matchLabels:
                                                     additionalProperties:
                                                       type: string
-                                                    description: matchLabels is a map of {key,value} pairs.
+                                                    description: As in a Pod.
                                                     type: object
                                                 type: object
                                               matchLabelKeys:
-                                                description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               mismatchLabelKeys:
-                                                description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               namespaceSelector:
-                                                description: A label query over the set of namespaces that the term applies to.
+                                                description: As in a Pod.
                                                 properties:
                                                   matchExpressions:
-                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                       properties:
                                                         key:
-                                                          description: key is the label key that the selector applies to.
+                                                          description: As in a Pod.
                                                           type: string
                                                         operator:
-                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                          description: As in a Pod.
                                                           type: string
                                                         values:
-                                                          description: values is an array of string values.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
@@ -1536,16 +1569,16 @@ spec:
                                                   matchLabels:
                                                     additionalProperties:
                                                       type: string
-                                                    description: matchLabels is a map of {key,value} pairs.
+                                                    description: As in a Pod.
                                                     type: object
                                                 type: object
                                               namespaces:
-                                                description: namespaces specifies a static list of namespace names that the term applies to.
+                                                description: As in a Pod.
                                                 items:
                                                   type: string
                                                 type: array
                                               topologyKey:
-                                                description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                description: As in a Pod.
                                                 type: string
                                             required:
                                             - topologyKey
@@ -1672,7 +1705,7 @@ spec:
                                       nullable: true
                                       properties:
                                         accessModes:
-                                          description: Access modes of the volume, for example `ReadWriteOnce`.
+                                          description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                                           items:
                                             description: Access mode of a volume.
                                             enum:
@@ -1807,6 +1840,11 @@ spec:
                 description: The databases, and the settings that they share.
                 nullable: true
                 properties:
+                  backupServer:
+                    description: |-
+                      Lets a pod of its own serve that volume, which is then `ReadWriteOnce`. Otherwise, the instances share it, and need
+                      `ReadWriteMany`. A new cluster gets true from `workloadRevision` 8 on. When absent: false.
+                    type: boolean
                   backupVolumeSize:
                     description: |-
                       Size of each shard's backup volume, in databases without `backup.filesystem` or `backup.s3`. It may grow, never
@@ -1877,6 +1915,11 @@ spec:
                   managed:
                     description: "If true, the operator creates and manages MultiShards from the templates. Default: true."
                     nullable: true
+                    type: boolean
+                  onlyNeededComponents:
+                    description: |-
+                      Changes some defaults: there is no admin server, and gateways and orchestrators run only if a database needs them.
+                      The Services of gateways have the type `ClusterIP`. A new cluster without `cells.templates` gets true. When absent: false.
                     type: boolean
                   ownersActAs:
                     description: |-
@@ -1955,14 +1998,46 @@ spec:
                                   - cron
                                   type: object
                                 filesystem:
-                                  description: A volume that all poolers of a shard share. Cannot be combined with `s3`.
+                                  description: A volume for each shard. Cannot be combined with `s3`.
                                   nullable: true
                                   properties:
+                                    encryptionKeySecretRef:
+                                      description: |-
+                                        The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                                        It cannot be added, changed or removed later, except by a move to another location.
+                                      nullable: true
+                                      properties:
+                                        key:
+                                          description: Key in the Secret's data.
+                                          maxLength: 253
+                                          minLength: 1
+                                          type: string
+                                        name:
+                                          description: Name of the Secret.
+                                          maxLength: 253
+                                          minLength: 1
+                                          type: string
+                                      required:
+                                      - key
+                                      - name
+                                      type: object
+                                    name:
+                                      description: A part of the name of the claim. With another one, the backups move to a new volume, which may have another class.
+                                      maxLength: 20
+                                      minLength: 1
+                                      nullable: true
+                                      type: string
+                                    server:
+                                      description: |-
+                                        Lets a pod of its own serve the volume to the instances, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8.
+                                        Default: false, or true if the claim has no `accessModes`. A single instance mounts its volume itself.
+                                      nullable: true
+                                      type: boolean
                                     volumeClaimTemplate:
-                                      description: The claim of the volume. `ReadWriteMany`, unless all poolers of a shard share a node.
+                                      description: The claim of the volume. Without `server`, it is `ReadWriteMany`, unless all instances of a shard share a node.
                                       properties:
                                         accessModes:
-                                          description: Access modes of the volume, for example `ReadWriteOnce`.
+                                          description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                                           items:
                                             description: Access mode of a volume.
                                             enum:
@@ -1998,6 +2073,15 @@ spec:
                                           type: string
                                       type: object
                                   type: object
+                                ifExists:
+                                  description: |-
+                                    `Restore`: a database without volumes first looks at its location. If that has backups, it comes back with all that is
+                                    archived, and goes on there. Needs `workloadRevision` 8. Default: `Refuse`, with which a bucket must be empty.
+                                  enum:
+                                  - Refuse
+                                  - Restore
+                                  nullable: true
+                                  type: string
                                 retention:
                                   description: Number of backups that are kept.
                                   nullable: true
@@ -2079,6 +2163,26 @@ spec:
                                       required:
                                       - name
                                       type: object
+                                    encryptionKeySecretRef:
+                                      description: |-
+                                        The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                                        It cannot be added, changed or removed later, except by a move to another location.
+                                      nullable: true
+                                      properties:
+                                        key:
+                                          description: Key in the Secret's data.
+                                          maxLength: 253
+                                          minLength: 1
+                                          type: string
+                                        name:
+                                          description: Name of the Secret.
+                                          maxLength: 253
+                                          minLength: 1
+                                          type: string
+                                      required:
+                                      - key
+                                      - name
+                                      type: object
                                     endpoint:
                                       description: "URL of an S3-compatible service, without a path. Default: AWS."
                                       maxLength: 253
@@ -2141,6 +2245,14 @@ spec:
                                   maxItems: 16
                                   nullable: true
                                   type: array
+                                takeOverFrom:
+                                  description: |-
+                                    The mark of another cluster, from which this one takes its prefix in the bucket. Stop that cluster first. The
+                                    status names the mark; see docs/disasters.md.
+                                  maxLength: 200
+                                  minLength: 1
+                                  nullable: true
+                                  type: string
                               type: object
                             connection:
                               description: |-
@@ -2633,6 +2745,13 @@ spec:
                                   nullable: true
                                   type: string
                               type: object
+                            instances:
+                              description: "Number of instances of a database with `storage`. One is a single instance, without failover. Default: 3."
+                              format: int32
+                              maximum: 100.0
+                              minimum: 1.0
+                              nullable: true
+                              type: integer
                             passwordSecretRef:
                               description: "The password of the superuser `postgres`. Default: a random one."
                               nullable: true
@@ -2705,7 +2824,7 @@ spec:
                                 description: The pools of one cell. An instance of either pool can become the primary.
                                 properties:
                                   cell:
-                                    description: The cell that the pools run in.
+                                    description: "The cell that the pools run in. Default: the only one."
                                     maxLength: 63
                                     type: string
                                   primary:
@@ -2717,7 +2836,7 @@ spec:
                                         nullable: true
                                         properties:
                                           accessModes:
-                                            description: Access modes of the volume, for example `ReadWriteOnce`.
+                                            description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                                             items:
                                               description: Access mode of a volume.
                                               enum:
@@ -2819,29 +2938,27 @@ spec:
                                             nullable: true
                                             properties:
                                               nodeAffinity:
-                                                description: Describes node affinity scheduling rules for the pod.
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                                       properties:
                                                         preference:
-                                                          description: A node selector term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: A list of node selector requirements by node's labels.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -2851,18 +2968,17 @@ spec:
                                                                 type: object
                                                               type: array
                                                             matchFields:
-                                                              description: A list of node selector requirements by node's fields.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -2873,7 +2989,7 @@ spec:
                                                               type: array
                                                           type: object
                                                         weight:
-                                                          description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -2882,26 +2998,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     properties:
                                                       nodeSelectorTerms:
-                                                        description: Required. A list of node selector terms. The terms are ORed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A null or empty node selector term matches no objects.
                                                           properties:
                                                             matchExpressions:
-                                                              description: A list of node selector requirements by node's labels.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -2911,18 +3025,17 @@ spec:
                                                                 type: object
                                                               type: array
                                                             matchFields:
-                                                              description: A list of node selector requirements by node's fields.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -2938,32 +3051,30 @@ spec:
                                                     type: object
                                                 type: object
                                               podAffinity:
-                                                description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                       properties:
                                                         podAffinityTerm:
-                                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             labelSelector:
-                                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -2975,35 +3086,34 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             matchLabelKeys:
-                                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             mismatchLabelKeys:
-                                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             namespaceSelector:
-                                                              description: A label query over the set of namespaces that the term applies to.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3015,22 +3125,22 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             namespaces:
-                                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             topologyKey:
-                                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                              description: As in a Pod.
                                                               type: string
                                                           required:
                                                           - topologyKey
                                                           type: object
                                                         weight:
-                                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -3039,26 +3149,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                       properties:
                                                         labelSelector:
-                                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3070,35 +3178,34 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         matchLabelKeys:
-                                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         mismatchLabelKeys:
-                                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         namespaceSelector:
-                                                          description: A label query over the set of namespaces that the term applies to.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3110,16 +3217,16 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         namespaces:
-                                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         topologyKey:
-                                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                          description: As in a Pod.
                                                           type: string
                                                       required:
                                                       - topologyKey
@@ -3127,32 +3234,30 @@ spec:
                                                     type: array
                                                 type: object
                                               podAntiAffinity:
-                                                description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                       properties:
                                                         podAffinityTerm:
-                                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             labelSelector:
-                                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3164,35 +3269,34 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             matchLabelKeys:
-                                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             mismatchLabelKeys:
-                                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             namespaceSelector:
-                                                              description: A label query over the set of namespaces that the term applies to.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3204,22 +3308,22 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             namespaces:
-                                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             topologyKey:
-                                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                              description: As in a Pod.
                                                               type: string
                                                           required:
                                                           - topologyKey
                                                           type: object
                                                         weight:
-                                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -3228,26 +3332,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                       properties:
                                                         labelSelector:
-                                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3259,35 +3361,34 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         matchLabelKeys:
-                                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         mismatchLabelKeys:
-                                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         namespaceSelector:
-                                                          description: A label query over the set of namespaces that the term applies to.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3299,16 +3400,16 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         namespaces:
-                                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         topologyKey:
-                                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                          description: As in a Pod.
                                                           type: string
                                                       required:
                                                       - topologyKey
@@ -3422,7 +3523,7 @@ spec:
                                         nullable: true
                                         properties:
                                           accessModes:
-                                            description: Access modes of the volume, for example `ReadWriteOnce`.
+                                            description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                                             items:
                                               description: Access mode of a volume.
                                               enum:
@@ -3524,29 +3625,27 @@ spec:
                                             nullable: true
                                             properties:
                                               nodeAffinity:
-                                                description: Describes node affinity scheduling rules for the pod.
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                                       properties:
                                                         preference:
-                                                          description: A node selector term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: A list of node selector requirements by node's labels.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3556,18 +3655,17 @@ spec:
                                                                 type: object
                                                               type: array
                                                             matchFields:
-                                                              description: A list of node selector requirements by node's fields.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3578,7 +3676,7 @@ spec:
                                                               type: array
                                                           type: object
                                                         weight:
-                                                          description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -3587,26 +3685,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     properties:
                                                       nodeSelectorTerms:
-                                                        description: Required. A list of node selector terms. The terms are ORed.
+                                                        description: As in a Pod.
                                                         items:
-                                                          description: A null or empty node selector term matches no objects.
                                                           properties:
                                                             matchExpressions:
-                                                              description: A list of node selector requirements by node's labels.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3616,18 +3712,17 @@ spec:
                                                                 type: object
                                                               type: array
                                                             matchFields:
-                                                              description: A list of node selector requirements by node's fields.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: The label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: An array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3643,32 +3738,30 @@ spec:
                                                     type: object
                                                 type: object
                                               podAffinity:
-                                                description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                       properties:
                                                         podAffinityTerm:
-                                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             labelSelector:
-                                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3680,35 +3773,34 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             matchLabelKeys:
-                                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             mismatchLabelKeys:
-                                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             namespaceSelector:
-                                                              description: A label query over the set of namespaces that the term applies to.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3720,22 +3812,22 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             namespaces:
-                                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             topologyKey:
-                                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                              description: As in a Pod.
                                                               type: string
                                                           required:
                                                           - topologyKey
                                                           type: object
                                                         weight:
-                                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -3744,26 +3836,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                       properties:
                                                         labelSelector:
-                                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3775,35 +3865,34 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         matchLabelKeys:
-                                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         mismatchLabelKeys:
-                                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         namespaceSelector:
-                                                          description: A label query over the set of namespaces that the term applies to.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3815,16 +3904,16 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         namespaces:
-                                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         topologyKey:
-                                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                          description: As in a Pod.
                                                           type: string
                                                       required:
                                                       - topologyKey
@@ -3832,32 +3921,30 @@ spec:
                                                     type: array
                                                 type: object
                                               podAntiAffinity:
-                                                description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                                description: As in a Pod.
                                                 properties:
                                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                       properties:
                                                         podAffinityTerm:
-                                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                                          description: As in a Pod.
                                                           properties:
                                                             labelSelector:
-                                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3869,35 +3956,34 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             matchLabelKeys:
-                                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             mismatchLabelKeys:
-                                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             namespaceSelector:
-                                                              description: A label query over the set of namespaces that the term applies to.
+                                                              description: As in a Pod.
                                                               properties:
                                                                 matchExpressions:
-                                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                  description: As in a Pod.
                                                                   items:
-                                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                     properties:
                                                                       key:
-                                                                        description: key is the label key that the selector applies to.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       operator:
-                                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                        description: As in a Pod.
                                                                         type: string
                                                                       values:
-                                                                        description: values is an array of string values.
+                                                                        description: As in a Pod.
                                                                         items:
                                                                           type: string
                                                                         type: array
@@ -3909,22 +3995,22 @@ spec:
                                                                 matchLabels:
                                                                   additionalProperties:
                                                                     type: string
-                                                                  description: matchLabels is a map of {key,value} pairs.
+                                                                  description: As in a Pod.
                                                                   type: object
                                                               type: object
                                                             namespaces:
-                                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                                              description: As in a Pod.
                                                               items:
                                                                 type: string
                                                               type: array
                                                             topologyKey:
-                                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                              description: As in a Pod.
                                                               type: string
                                                           required:
                                                           - topologyKey
                                                           type: object
                                                         weight:
-                                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                          description: As in a Pod.
                                                           format: int32
                                                           type: integer
                                                       required:
@@ -3933,26 +4019,24 @@ spec:
                                                       type: object
                                                     type: array
                                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                                    description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                    description: As in a Pod.
                                                     items:
-                                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                       properties:
                                                         labelSelector:
-                                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -3964,35 +4048,34 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         matchLabelKeys:
-                                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         mismatchLabelKeys:
-                                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         namespaceSelector:
-                                                          description: A label query over the set of namespaces that the term applies to.
+                                                          description: As in a Pod.
                                                           properties:
                                                             matchExpressions:
-                                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                 properties:
                                                                   key:
-                                                                    description: key is the label key that the selector applies to.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   operator:
-                                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                   values:
-                                                                    description: values is an array of string values.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
@@ -4004,16 +4087,16 @@ spec:
                                                             matchLabels:
                                                               additionalProperties:
                                                                 type: string
-                                                              description: matchLabels is a map of {key,value} pairs.
+                                                              description: As in a Pod.
                                                               type: object
                                                           type: object
                                                         namespaces:
-                                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                                          description: As in a Pod.
                                                           items:
                                                             type: string
                                                           type: array
                                                         topologyKey:
-                                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                          description: As in a Pod.
                                                           type: string
                                                       required:
                                                       - topologyKey
@@ -4118,8 +4201,6 @@ spec:
                                         nullable: true
                                         type: string
                                     type: object
-                                required:
-                                - cell
                                 type: object
                               maxItems: 20
                               type: array
@@ -4261,6 +4342,24 @@ spec:
                                       description: The backup volume of the source's shard.
                                       nullable: true
                                       properties:
+                                        encryptionKeySecretRef:
+                                          description: The key with which the backups are encrypted, if they are.
+                                          nullable: true
+                                          properties:
+                                            key:
+                                              description: Key in the Secret's data.
+                                              maxLength: 253
+                                              minLength: 1
+                                              type: string
+                                            name:
+                                              description: Name of the Secret.
+                                              maxLength: 253
+                                              minLength: 1
+                                              type: string
+                                          required:
+                                          - key
+                                          - name
+                                          type: object
                                         name:
                                           description: Name of the volume claim, in the same namespace.
                                           maxLength: 253
@@ -4328,6 +4427,26 @@ spec:
                                               minLength: 1
                                               type: string
                                           required:
+                                          - name
+                                          type: object
+                                        encryptionKeySecretRef:
+                                          description: |-
+                                            The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                                            It cannot be added, changed or removed later, except by a move to another location.
+                                          nullable: true
+                                          properties:
+                                            key:
+                                              description: Key in the Secret's data.
+                                              maxLength: 253
+                                              minLength: 1
+                                              type: string
+                                            name:
+                                              description: Name of the Secret.
+                                              maxLength: 253
+                                              minLength: 1
+                                              type: string
+                                          required:
+                                          - key
                                           - name
                                           type: object
                                         endpoint:
@@ -4495,6 +4614,16 @@ spec:
                               x-kubernetes-list-map-keys:
                               - name
                               x-kubernetes-list-type: map
+                            slotFailover:
+                              description: |-
+                                Lets logical replication slots with the option `failover` follow the primary. Needs PostgreSQL 17 and
+                                `workloadRevision` 8. A change restarts the instances. Default: false.
+                              nullable: true
+                              type: boolean
+                            storage:
+                              description: Size of the data volume of each instance, for example `10Gi`. With `instances`, it stands for one entry of `pools`.
+                              nullable: true
+                              x-kubernetes-int-or-string: true
                             tableGroups:
                               description: "The table groups and their shards: the full form. Set either this or `pools`."
                               items:
@@ -4525,7 +4654,7 @@ spec:
                                           description: A pool of the full form.
                                           properties:
                                             cell:
-                                              description: The cell that the pool runs in.
+                                              description: "The cell that the pool runs in. Default: the only one."
                                               maxLength: 63
                                               type: string
                                             dataVolumeClaimTemplate:
@@ -4533,7 +4662,7 @@ spec:
                                               nullable: true
                                               properties:
                                                 accessModes:
-                                                  description: Access modes of the volume, for example `ReadWriteOnce`.
+                                                  description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                                                   items:
                                                     description: Access mode of a volume.
                                                     enum:
@@ -4640,29 +4769,27 @@ spec:
                                                   nullable: true
                                                   properties:
                                                     nodeAffinity:
-                                                      description: Describes node affinity scheduling rules for the pod.
+                                                      description: As in a Pod.
                                                       properties:
                                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                          description: As in a Pod.
                                                           items:
-                                                            description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                                             properties:
                                                               preference:
-                                                                description: A node selector term, associated with the corresponding weight.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: A list of node selector requirements by node's labels.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: The label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: An array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4672,18 +4799,17 @@ spec:
                                                                       type: object
                                                                     type: array
                                                                   matchFields:
-                                                                    description: A list of node selector requirements by node's fields.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: The label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: An array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4694,7 +4820,7 @@ spec:
                                                                     type: array
                                                                 type: object
                                                               weight:
-                                                                description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                                                description: As in a Pod.
                                                                 format: int32
                                                                 type: integer
                                                             required:
@@ -4703,26 +4829,24 @@ spec:
                                                             type: object
                                                           type: array
                                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                                          description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                          description: As in a Pod.
                                                           properties:
                                                             nodeSelectorTerms:
-                                                              description: Required. A list of node selector terms. The terms are ORed.
+                                                              description: As in a Pod.
                                                               items:
-                                                                description: A null or empty node selector term matches no objects.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: A list of node selector requirements by node's labels.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: The label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: An array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4732,18 +4856,17 @@ spec:
                                                                       type: object
                                                                     type: array
                                                                   matchFields:
-                                                                    description: A list of node selector requirements by node's fields.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: The label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: An array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4759,32 +4882,30 @@ spec:
                                                           type: object
                                                       type: object
                                                     podAffinity:
-                                                      description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                                      description: As in a Pod.
                                                       properties:
                                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                          description: As in a Pod.
                                                           items:
-                                                            description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                             properties:
                                                               podAffinityTerm:
-                                                                description: Required. A pod affinity term, associated with the corresponding weight.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   labelSelector:
-                                                                    description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                                    description: As in a Pod.
                                                                     properties:
                                                                       matchExpressions:
-                                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                        description: As in a Pod.
                                                                         items:
-                                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                           properties:
                                                                             key:
-                                                                              description: key is the label key that the selector applies to.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             operator:
-                                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             values:
-                                                                              description: values is an array of string values.
+                                                                              description: As in a Pod.
                                                                               items:
                                                                                 type: string
                                                                               type: array
@@ -4796,35 +4917,34 @@ spec:
                                                                       matchLabels:
                                                                         additionalProperties:
                                                                           type: string
-                                                                        description: matchLabels is a map of {key,value} pairs.
+                                                                        description: As in a Pod.
                                                                         type: object
                                                                     type: object
                                                                   matchLabelKeys:
-                                                                    description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   mismatchLabelKeys:
-                                                                    description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   namespaceSelector:
-                                                                    description: A label query over the set of namespaces that the term applies to.
+                                                                    description: As in a Pod.
                                                                     properties:
                                                                       matchExpressions:
-                                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                        description: As in a Pod.
                                                                         items:
-                                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                           properties:
                                                                             key:
-                                                                              description: key is the label key that the selector applies to.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             operator:
-                                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             values:
-                                                                              description: values is an array of string values.
+                                                                              description: As in a Pod.
                                                                               items:
                                                                                 type: string
                                                                               type: array
@@ -4836,22 +4956,22 @@ spec:
                                                                       matchLabels:
                                                                         additionalProperties:
                                                                           type: string
-                                                                        description: matchLabels is a map of {key,value} pairs.
+                                                                        description: As in a Pod.
                                                                         type: object
                                                                     type: object
                                                                   namespaces:
-                                                                    description: namespaces specifies a static list of namespace names that the term applies to.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   topologyKey:
-                                                                    description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                 required:
                                                                 - topologyKey
                                                                 type: object
                                                               weight:
-                                                                description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                                description: As in a Pod.
                                                                 format: int32
                                                                 type: integer
                                                             required:
@@ -4860,26 +4980,24 @@ spec:
                                                             type: object
                                                           type: array
                                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                                          description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                          description: As in a Pod.
                                                           items:
-                                                            description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                             properties:
                                                               labelSelector:
-                                                                description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: key is the label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: values is an array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4891,35 +5009,34 @@ spec:
                                                                   matchLabels:
                                                                     additionalProperties:
                                                                       type: string
-                                                                    description: matchLabels is a map of {key,value} pairs.
+                                                                    description: As in a Pod.
                                                                     type: object
                                                                 type: object
                                                               matchLabelKeys:
-                                                                description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               mismatchLabelKeys:
-                                                                description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               namespaceSelector:
-                                                                description: A label query over the set of namespaces that the term applies to.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: key is the label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: values is an array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -4931,16 +5048,16 @@ spec:
                                                                   matchLabels:
                                                                     additionalProperties:
                                                                       type: string
-                                                                    description: matchLabels is a map of {key,value} pairs.
+                                                                    description: As in a Pod.
                                                                     type: object
                                                                 type: object
                                                               namespaces:
-                                                                description: namespaces specifies a static list of namespace names that the term applies to.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               topologyKey:
-                                                                description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                                description: As in a Pod.
                                                                 type: string
                                                             required:
                                                             - topologyKey
@@ -4948,32 +5065,30 @@ spec:
                                                           type: array
                                                       type: object
                                                     podAntiAffinity:
-                                                      description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                                      description: As in a Pod.
                                                       properties:
                                                         preferredDuringSchedulingIgnoredDuringExecution:
-                                                          description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                                          description: As in a Pod.
                                                           items:
-                                                            description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                                             properties:
                                                               podAffinityTerm:
-                                                                description: Required. A pod affinity term, associated with the corresponding weight.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   labelSelector:
-                                                                    description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                                    description: As in a Pod.
                                                                     properties:
                                                                       matchExpressions:
-                                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                        description: As in a Pod.
                                                                         items:
-                                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                           properties:
                                                                             key:
-                                                                              description: key is the label key that the selector applies to.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             operator:
-                                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             values:
-                                                                              description: values is an array of string values.
+                                                                              description: As in a Pod.
                                                                               items:
                                                                                 type: string
                                                                               type: array
@@ -4985,35 +5100,34 @@ spec:
                                                                       matchLabels:
                                                                         additionalProperties:
                                                                           type: string
-                                                                        description: matchLabels is a map of {key,value} pairs.
+                                                                        description: As in a Pod.
                                                                         type: object
                                                                     type: object
                                                                   matchLabelKeys:
-                                                                    description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   mismatchLabelKeys:
-                                                                    description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   namespaceSelector:
-                                                                    description: A label query over the set of namespaces that the term applies to.
+                                                                    description: As in a Pod.
                                                                     properties:
                                                                       matchExpressions:
-                                                                        description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                        description: As in a Pod.
                                                                         items:
-                                                                          description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                           properties:
                                                                             key:
-                                                                              description: key is the label key that the selector applies to.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             operator:
-                                                                              description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                              description: As in a Pod.
                                                                               type: string
                                                                             values:
-                                                                              description: values is an array of string values.
+                                                                              description: As in a Pod.
                                                                               items:
                                                                                 type: string
                                                                               type: array
@@ -5025,22 +5139,22 @@ spec:
                                                                       matchLabels:
                                                                         additionalProperties:
                                                                           type: string
-                                                                        description: matchLabels is a map of {key,value} pairs.
+                                                                        description: As in a Pod.
                                                                         type: object
                                                                     type: object
                                                                   namespaces:
-                                                                    description: namespaces specifies a static list of namespace names that the term applies to.
+                                                                    description: As in a Pod.
                                                                     items:
                                                                       type: string
                                                                     type: array
                                                                   topologyKey:
-                                                                    description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                                    description: As in a Pod.
                                                                     type: string
                                                                 required:
                                                                 - topologyKey
                                                                 type: object
                                                               weight:
-                                                                description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                                                description: As in a Pod.
                                                                 format: int32
                                                                 type: integer
                                                             required:
@@ -5049,26 +5163,24 @@ spec:
                                                             type: object
                                                           type: array
                                                         requiredDuringSchedulingIgnoredDuringExecution:
-                                                          description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                                          description: As in a Pod.
                                                           items:
-                                                            description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                                             properties:
                                                               labelSelector:
-                                                                description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: key is the label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: values is an array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -5080,35 +5192,34 @@ spec:
                                                                   matchLabels:
                                                                     additionalProperties:
                                                                       type: string
-                                                                    description: matchLabels is a map of {key,value} pairs.
+                                                                    description: As in a Pod.
                                                                     type: object
                                                                 type: object
                                                               matchLabelKeys:
-                                                                description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               mismatchLabelKeys:
-                                                                description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               namespaceSelector:
-                                                                description: A label query over the set of namespaces that the term applies to.
+                                                                description: As in a Pod.
                                                                 properties:
                                                                   matchExpressions:
-                                                                    description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                                    description: As in a Pod.
                                                                     items:
-                                                                      description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                                       properties:
                                                                         key:
-                                                                          description: key is the label key that the selector applies to.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         operator:
-                                                                          description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                                          description: As in a Pod.
                                                                           type: string
                                                                         values:
-                                                                          description: values is an array of string values.
+                                                                          description: As in a Pod.
                                                                           items:
                                                                             type: string
                                                                           type: array
@@ -5120,16 +5231,16 @@ spec:
                                                                   matchLabels:
                                                                     additionalProperties:
                                                                       type: string
-                                                                    description: matchLabels is a map of {key,value} pairs.
+                                                                    description: As in a Pod.
                                                                     type: object
                                                                 type: object
                                                               namespaces:
-                                                                description: namespaces specifies a static list of namespace names that the term applies to.
+                                                                description: As in a Pod.
                                                                 items:
                                                                   type: string
                                                                 type: array
                                                               topologyKey:
-                                                                description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                                                description: As in a Pod.
                                                                 type: string
                                                             required:
                                                             - topologyKey
@@ -5242,7 +5353,6 @@ spec:
                                               - readOnly
                                               type: string
                                           required:
-                                          - cell
                                           - type
                                           type: object
                                         maxItems: 20
@@ -5282,7 +5392,7 @@ spec:
                 nullable: true
                 type: string
               globalTopoServer:
-                description: "The topology server: an etcd through which the components of the cluster find each other."
+                description: "The topology server: an etcd through which the components of the cluster find each other. Default: a managed one."
                 properties:
                   external:
                     description: An existing etcd. If set, the operator creates none.
@@ -5332,11 +5442,11 @@ spec:
                     nullable: true
                     properties:
                       dataVolumeClaimTemplate:
-                        description: "The volume of each member. Default: 10Gi, `ReadWriteOnce`."
+                        description: "The volume of each member. Default: 10Gi, or 1Gi for a new cluster without `cells.templates`."
                         nullable: true
                         properties:
                           accessModes:
-                            description: Access modes of the volume, for example `ReadWriteOnce`.
+                            description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                             items:
                               description: Access mode of a volume.
                               enum:
@@ -5386,29 +5496,27 @@ spec:
                             nullable: true
                             properties:
                               nodeAffinity:
-                                description: Describes node affinity scheduling rules for the pod.
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                       properties:
                                         preference:
-                                          description: A node selector term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5418,18 +5526,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5440,7 +5547,7 @@ spec:
                                               type: array
                                           type: object
                                         weight:
-                                          description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -5449,26 +5556,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     properties:
                                       nodeSelectorTerms:
-                                        description: Required. A list of node selector terms. The terms are ORed.
+                                        description: As in a Pod.
                                         items:
-                                          description: A null or empty node selector term matches no objects.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5478,18 +5583,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5505,32 +5609,30 @@ spec:
                                     type: object
                                 type: object
                               podAffinity:
-                                description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -5542,35 +5644,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -5582,22 +5683,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -5606,26 +5707,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5637,35 +5736,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5677,16 +5775,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -5694,32 +5792,30 @@ spec:
                                     type: array
                                 type: object
                               podAntiAffinity:
-                                description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -5731,35 +5827,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -5771,22 +5866,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -5795,26 +5890,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5826,35 +5919,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -5866,16 +5958,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -5939,7 +6031,7 @@ spec:
                         maxProperties: 64
                         type: object
                       replicas:
-                        description: "Members of etcd: 1, 3, 5 or 7. Default: 3."
+                        description: "Members of etcd: 1, 3, 5 or 7. Default: 3, or 1 for a new cluster of single instances without `cells.templates`."
                         enum:
                         - 1
                         - 3
@@ -5975,12 +6067,12 @@ spec:
                         type: string
                     type: object
                   rootPath:
-                    description: The key prefix of this cluster's topology, for example `/multigres/global`. Cannot be changed once there is data.
+                    description: |-
+                      The key prefix of this cluster's topology. Cannot be changed once there is data. Default, unless `external` is set:
+                      `/multigres/global`.
                     maxLength: 200
                     minLength: 1
                     type: string
-                required:
-                - rootPath
                 type: object
               imagePullPolicy:
                 description: "Image pull policy of all containers. Default: that of Kubernetes."
@@ -6248,29 +6340,27 @@ spec:
                             nullable: true
                             properties:
                               nodeAffinity:
-                                description: Describes node affinity scheduling rules for the pod.
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                       properties:
                                         preference:
-                                          description: A node selector term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6280,18 +6370,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6302,7 +6391,7 @@ spec:
                                               type: array
                                           type: object
                                         weight:
-                                          description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -6311,26 +6400,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     properties:
                                       nodeSelectorTerms:
-                                        description: Required. A list of node selector terms. The terms are ORed.
+                                        description: As in a Pod.
                                         items:
-                                          description: A null or empty node selector term matches no objects.
                                           properties:
                                             matchExpressions:
-                                              description: A list of node selector requirements by node's labels.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6340,18 +6427,17 @@ spec:
                                                 type: object
                                               type: array
                                             matchFields:
-                                              description: A list of node selector requirements by node's fields.
+                                              description: As in a Pod.
                                               items:
-                                                description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: The label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: An array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6367,32 +6453,30 @@ spec:
                                     type: object
                                 type: object
                               podAffinity:
-                                description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -6404,35 +6488,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -6444,22 +6527,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -6468,26 +6551,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6499,35 +6580,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6539,16 +6619,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -6556,32 +6636,30 @@ spec:
                                     type: array
                                 type: object
                               podAntiAffinity:
-                                description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                                description: As in a Pod.
                                 properties:
                                   preferredDuringSchedulingIgnoredDuringExecution:
-                                    description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                    description: As in a Pod.
                                     items:
-                                      description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                       properties:
                                         podAffinityTerm:
-                                          description: Required. A pod affinity term, associated with the corresponding weight.
+                                          description: As in a Pod.
                                           properties:
                                             labelSelector:
-                                              description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -6593,35 +6671,34 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             mismatchLabelKeys:
-                                              description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             namespaceSelector:
-                                              description: A label query over the set of namespaces that the term applies to.
+                                              description: As in a Pod.
                                               properties:
                                                 matchExpressions:
-                                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                  description: As in a Pod.
                                                   items:
-                                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                     properties:
                                                       key:
-                                                        description: key is the label key that the selector applies to.
+                                                        description: As in a Pod.
                                                         type: string
                                                       operator:
-                                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                        description: As in a Pod.
                                                         type: string
                                                       values:
-                                                        description: values is an array of string values.
+                                                        description: As in a Pod.
                                                         items:
                                                           type: string
                                                         type: array
@@ -6633,22 +6710,22 @@ spec:
                                                 matchLabels:
                                                   additionalProperties:
                                                     type: string
-                                                  description: matchLabels is a map of {key,value} pairs.
+                                                  description: As in a Pod.
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: namespaces specifies a static list of namespace names that the term applies to.
+                                              description: As in a Pod.
                                               items:
                                                 type: string
                                               type: array
                                             topologyKey:
-                                              description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                              description: As in a Pod.
                                               type: string
                                           required:
                                           - topologyKey
                                           type: object
                                         weight:
-                                          description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                          description: As in a Pod.
                                           format: int32
                                           type: integer
                                       required:
@@ -6657,26 +6734,24 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                    description: As in a Pod.
                                     items:
-                                      description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6688,35 +6763,34 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to.
+                                          description: As in a Pod.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in a Pod.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in a Pod.
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in a Pod.
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values.
+                                                    description: As in a Pod.
                                                     items:
                                                       type: string
                                                     type: array
@@ -6728,16 +6802,16 @@ spec:
                                             matchLabels:
                                               additionalProperties:
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs.
+                                              description: As in a Pod.
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to.
+                                          description: As in a Pod.
                                           items:
                                             type: string
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                          description: As in a Pod.
                                           type: string
                                       required:
                                       - topologyKey
@@ -6903,9 +6977,6 @@ spec:
                 minimum: 1.0
                 nullable: true
                 type: integer
-            required:
-            - cells
-            - globalTopoServer
             type: object
           status:
             default:
@@ -7124,6 +7195,12 @@ spec:
                       format: int32
                       minimum: 0.0
                       type: integer
+                    followingSlots:
+                      description: The logical slots of which each instance that can become the primary has a copy. See `slotFailover`.
+                      items:
+                        type: string
+                      maxItems: 100
+                      type: array
                     import:
                       description: Progress of `importFrom`.
                       nullable: true
@@ -7196,7 +7273,7 @@ spec:
                       - Unknown
                       type: string
                     logicalSlots:
-                      description: The logical replication slots of its primaries, at most 100. They are lost when another instance becomes the primary.
+                      description: The logical replication slots of its primaries, at most 100. A new primary has only the `followingSlots`.
                       items:
                         type: string
                       maxItems: 100
@@ -7340,7 +7417,7 @@ spec:
         x-kubernetes-validations:
         - fieldPath: .spec.globalTopoServer.rootPath
           message: "rootPath cannot be changed: the topology would be lost"
-          rule: self.spec.globalTopoServer.rootPath == oldSelf.spec.globalTopoServer.rootPath || has(oldSelf.status) && has(oldSelf.status.databases) && oldSelf.status.databases.all(name, has(oldSelf.status.databases[name].initialized) && oldSelf.status.databases[name].initialized == 'False')
+          rule: "!has(oldSelf.spec.globalTopoServer) || !has(oldSelf.spec.globalTopoServer.rootPath) || self.spec.globalTopoServer.rootPath == oldSelf.spec.globalTopoServer.rootPath || has(oldSelf.status) && has(oldSelf.status.databases) && oldSelf.status.databases.all(name, has(oldSelf.status.databases[name].initialized) && oldSelf.status.databases[name].initialized == 'False')"
         - fieldPath: .spec.databases.templates
           message: "shards cannot be changed: resharding is not implemented"
           rule: "!has(self.spec.databases) || !has(self.spec.databases.templates) || !has(oldSelf.spec.databases) || !has(oldSelf.spec.databases.templates) || self.spec.databases.templates.all(d, oldSelf.spec.databases.templates.all(o, o.name != d.name || !has(d.spec.tableGroups) || !has(o.spec.tableGroups) || d.spec.tableGroups.map(g, g.partitioning.shards) == o.spec.tableGroups.map(g, g.partitioning.shards) || d.spec.tableGroups.map(g, g.name) != o.spec.tableGroups.map(g, g.name) || has(oldSelf.status) && has(oldSelf.status.databases) && d.name in oldSelf.status.databases && has(oldSelf.status.databases[d.name].initialized) && oldSelf.status.databases[d.name].initialized == 'False'))"

@@ -85,14 +85,46 @@ spec:
                     - cron
                     type: object
                   filesystem:
-                    description: A volume that all poolers of a shard share. Cannot be combined with `s3`.
+                    description: A volume for each shard. Cannot be combined with `s3`.
                     nullable: true
                     properties:
+                      encryptionKeySecretRef:
+                        description: |-
+                          The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                          It cannot be added, changed or removed later, except by a move to another location.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                      name:
+                        description: A part of the name of the claim. With another one, the backups move to a new volume, which may have another class.
+                        maxLength: 20
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      server:
+                        description: |-
+                          Lets a pod of its own serve the volume to the instances, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8.
+                          Default: false, or true if the claim has no `accessModes`. A single instance mounts its volume itself.
+                        nullable: true
+                        type: boolean
                       volumeClaimTemplate:
-                        description: The claim of the volume. `ReadWriteMany`, unless all poolers of a shard share a node.
+                        description: The claim of the volume. Without `server`, it is `ReadWriteMany`, unless all instances of a shard share a node.
                         properties:
                           accessModes:
-                            description: Access modes of the volume, for example `ReadWriteOnce`.
+                            description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                             items:
                               description: Access mode of a volume.
                               enum:
@@ -128,6 +160,15 @@ spec:
                             type: string
                         type: object
                     type: object
+                  ifExists:
+                    description: |-
+                      `Restore`: a database without volumes first looks at its location. If that has backups, it comes back with all that is
+                      archived, and goes on there. Needs `workloadRevision` 8. Default: `Refuse`, with which a bucket must be empty.
+                    enum:
+                    - Refuse
+                    - Restore
+                    nullable: true
+                    type: string
                   retention:
                     description: Number of backups that are kept.
                     nullable: true
@@ -209,6 +250,26 @@ spec:
                         required:
                         - name
                         type: object
+                      encryptionKeySecretRef:
+                        description: |-
+                          The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                          It cannot be added, changed or removed later, except by a move to another location.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
                       endpoint:
                         description: "URL of an S3-compatible service, without a path. Default: AWS."
                         maxLength: 253
@@ -271,6 +332,14 @@ spec:
                     maxItems: 16
                     nullable: true
                     type: array
+                  takeOverFrom:
+                    description: |-
+                      The mark of another cluster, from which this one takes its prefix in the bucket. Stop that cluster first. The
+                      status names the mark; see docs/disasters.md.
+                    maxLength: 200
+                    minLength: 1
+                    nullable: true
+                    type: string
                 type: object
               cluster:
                 description: The cluster that this belongs to.
@@ -522,6 +591,9 @@ spec:
                     type: array
                   tls:
                     description: True if the gateway requires TLS. The connection Secrets then have the `sslmode` `require`.
+                    type: boolean
+                  withoutGateway:
+                    description: True if no gateway runs, because none is needed. The connection Secrets then name none.
                     type: boolean
                 required:
                 - host
@@ -1284,7 +1356,7 @@ spec:
                       description: The data volume of each instance.
                       properties:
                         accessModes:
-                          description: Access modes of the volume, for example `ReadWriteOnce`.
+                          description: "Access modes of the volume. Default in a MultigresCluster: `ReadWriteOnce`."
                           items:
                             description: Access mode of a volume.
                             enum:
@@ -1366,29 +1438,27 @@ spec:
                           nullable: true
                           properties:
                             nodeAffinity:
-                              description: Describes node affinity scheduling rules for the pod.
+                              description: As in a Pod.
                               properties:
                                 preferredDuringSchedulingIgnoredDuringExecution:
-                                  description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                  description: As in a Pod.
                                   items:
-                                    description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e.
                                     properties:
                                       preference:
-                                        description: A node selector term, associated with the corresponding weight.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: A list of node selector requirements by node's labels.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -1398,18 +1468,17 @@ spec:
                                               type: object
                                             type: array
                                           matchFields:
-                                            description: A list of node selector requirements by node's fields.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -1420,7 +1489,7 @@ spec:
                                             type: array
                                         type: object
                                       weight:
-                                        description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                        description: As in a Pod.
                                         format: int32
                                         type: integer
                                     required:
@@ -1429,26 +1498,24 @@ spec:
                                     type: object
                                   type: array
                                 requiredDuringSchedulingIgnoredDuringExecution:
-                                  description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                  description: As in a Pod.
                                   properties:
                                     nodeSelectorTerms:
-                                      description: Required. A list of node selector terms. The terms are ORed.
+                                      description: As in a Pod.
                                       items:
-                                        description: A null or empty node selector term matches no objects.
                                         properties:
                                           matchExpressions:
-                                            description: A list of node selector requirements by node's labels.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -1458,18 +1525,17 @@ spec:
                                               type: object
                                             type: array
                                           matchFields:
-                                            description: A list of node selector requirements by node's fields.
+                                            description: As in a Pod.
                                             items:
-                                              description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: The label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: An array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -1485,32 +1551,30 @@ spec:
                                   type: object
                               type: object
                             podAffinity:
-                              description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                              description: As in a Pod.
                               properties:
                                 preferredDuringSchedulingIgnoredDuringExecution:
-                                  description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                  description: As in a Pod.
                                   items:
-                                    description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                     properties:
                                       podAffinityTerm:
-                                        description: Required. A pod affinity term, associated with the corresponding weight.
+                                        description: As in a Pod.
                                         properties:
                                           labelSelector:
-                                            description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -1522,35 +1586,34 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           matchLabelKeys:
-                                            description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           mismatchLabelKeys:
-                                            description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           namespaceSelector:
-                                            description: A label query over the set of namespaces that the term applies to.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -1562,22 +1625,22 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           namespaces:
-                                            description: namespaces specifies a static list of namespace names that the term applies to.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           topologyKey:
-                                            description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                            description: As in a Pod.
                                             type: string
                                         required:
                                         - topologyKey
                                         type: object
                                       weight:
-                                        description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                        description: As in a Pod.
                                         format: int32
                                         type: integer
                                     required:
@@ -1586,26 +1649,24 @@ spec:
                                     type: object
                                   type: array
                                 requiredDuringSchedulingIgnoredDuringExecution:
-                                  description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                  description: As in a Pod.
                                   items:
-                                    description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                     properties:
                                       labelSelector:
-                                        description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -1617,35 +1678,34 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       matchLabelKeys:
-                                        description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       mismatchLabelKeys:
-                                        description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       namespaceSelector:
-                                        description: A label query over the set of namespaces that the term applies to.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -1657,16 +1717,16 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       namespaces:
-                                        description: namespaces specifies a static list of namespace names that the term applies to.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       topologyKey:
-                                        description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                        description: As in a Pod.
                                         type: string
                                     required:
                                     - topologyKey
@@ -1674,32 +1734,30 @@ spec:
                                   type: array
                               type: object
                             podAntiAffinity:
-                              description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                              description: As in a Pod.
                               properties:
                                 preferredDuringSchedulingIgnoredDuringExecution:
-                                  description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions.
+                                  description: As in a Pod.
                                   items:
-                                    description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                     properties:
                                       podAffinityTerm:
-                                        description: Required. A pod affinity term, associated with the corresponding weight.
+                                        description: As in a Pod.
                                         properties:
                                           labelSelector:
-                                            description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -1711,35 +1769,34 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           matchLabelKeys:
-                                            description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           mismatchLabelKeys:
-                                            description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           namespaceSelector:
-                                            description: A label query over the set of namespaces that the term applies to.
+                                            description: As in a Pod.
                                             properties:
                                               matchExpressions:
-                                                description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                                description: As in a Pod.
                                                 items:
-                                                  description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                   properties:
                                                     key:
-                                                      description: key is the label key that the selector applies to.
+                                                      description: As in a Pod.
                                                       type: string
                                                     operator:
-                                                      description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                      description: As in a Pod.
                                                       type: string
                                                     values:
-                                                      description: values is an array of string values.
+                                                      description: As in a Pod.
                                                       items:
                                                         type: string
                                                       type: array
@@ -1751,22 +1808,22 @@ spec:
                                               matchLabels:
                                                 additionalProperties:
                                                   type: string
-                                                description: matchLabels is a map of {key,value} pairs.
+                                                description: As in a Pod.
                                                 type: object
                                             type: object
                                           namespaces:
-                                            description: namespaces specifies a static list of namespace names that the term applies to.
+                                            description: As in a Pod.
                                             items:
                                               type: string
                                             type: array
                                           topologyKey:
-                                            description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                            description: As in a Pod.
                                             type: string
                                         required:
                                         - topologyKey
                                         type: object
                                       weight:
-                                        description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                        description: As in a Pod.
                                         format: int32
                                         type: integer
                                     required:
@@ -1775,26 +1832,24 @@ spec:
                                     type: object
                                   type: array
                                 requiredDuringSchedulingIgnoredDuringExecution:
-                                  description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node.
+                                  description: As in a Pod.
                                   items:
-                                    description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                     properties:
                                       labelSelector:
-                                        description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -1806,35 +1861,34 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       matchLabelKeys:
-                                        description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       mismatchLabelKeys:
-                                        description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       namespaceSelector:
-                                        description: A label query over the set of namespaces that the term applies to.
+                                        description: As in a Pod.
                                         properties:
                                           matchExpressions:
-                                            description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                            description: As in a Pod.
                                             items:
-                                              description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                               properties:
                                                 key:
-                                                  description: key is the label key that the selector applies to.
+                                                  description: As in a Pod.
                                                   type: string
                                                 operator:
-                                                  description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                  description: As in a Pod.
                                                   type: string
                                                 values:
-                                                  description: values is an array of string values.
+                                                  description: As in a Pod.
                                                   items:
                                                     type: string
                                                   type: array
@@ -1846,16 +1900,16 @@ spec:
                                           matchLabels:
                                             additionalProperties:
                                               type: string
-                                            description: matchLabels is a map of {key,value} pairs.
+                                            description: As in a Pod.
                                             type: object
                                         type: object
                                       namespaces:
-                                        description: namespaces specifies a static list of namespace names that the term applies to.
+                                        description: As in a Pod.
                                         items:
                                           type: string
                                         type: array
                                       topologyKey:
-                                        description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running.
+                                        description: As in a Pod.
                                         type: string
                                     required:
                                     - topologyKey
@@ -1960,6 +2014,9 @@ spec:
                       minLength: 1
                       nullable: true
                       type: string
+                    slotFailover:
+                      description: Keeps copies of the logical replication slots with the option `failover`. Set it in all pools that vote, or in none.
+                      type: boolean
                     type:
                       description: |-
                         `replica`: its instances can become the primary. `readOnly`: they only serve reads, and do not count for
@@ -2092,6 +2149,24 @@ spec:
                         description: The backup volume of the source's shard.
                         nullable: true
                         properties:
+                          encryptionKeySecretRef:
+                            description: The key with which the backups are encrypted, if they are.
+                            nullable: true
+                            properties:
+                              key:
+                                description: Key in the Secret's data.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                            required:
+                            - key
+                            - name
+                            type: object
                           name:
                             description: Name of the volume claim, in the same namespace.
                             maxLength: 253
@@ -2159,6 +2234,26 @@ spec:
                                 minLength: 1
                                 type: string
                             required:
+                            - name
+                            type: object
+                          encryptionKeySecretRef:
+                            description: |-
+                              The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                              It cannot be added, changed or removed later, except by a move to another location.
+                            nullable: true
+                            properties:
+                              key:
+                                description: Key in the Secret's data.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                            required:
+                            - key
                             - name
                             type: object
                           endpoint:
@@ -2468,6 +2563,12 @@ spec:
                 format: int32
                 minimum: 0.0
                 type: integer
+              followingSlots:
+                description: The logical slots of which each instance that can become the primary has a copy. See `slotFailover`.
+                items:
+                  type: string
+                maxItems: 100
+                type: array
               grownVolumes:
                 additionalProperties:
                   x-kubernetes-int-or-string: true
@@ -2565,7 +2666,7 @@ spec:
                     type: string
                 type: object
               logicalSlots:
-                description: The logical replication slots of the primary, at most 100. They are lost when another instance becomes the primary.
+                description: The logical replication slots of the primary, at most 100. A new primary has only the `followingSlots`.
                 items:
                   type: string
                 maxItems: 100
@@ -2617,6 +2718,24 @@ spec:
                     description: The backup volume of the source's shard.
                     nullable: true
                     properties:
+                      encryptionKeySecretRef:
+                        description: The key with which the backups are encrypted, if they are.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
                       name:
                         description: Name of the volume claim, in the same namespace.
                         maxLength: 253
@@ -2684,6 +2803,26 @@ spec:
                             minLength: 1
                             type: string
                         required:
+                        - name
+                        type: object
+                      encryptionKeySecretRef:
+                        description: |-
+                          The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
+                          It cannot be added, changed or removed later, except by a move to another location.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret's data.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
                         - name
                         type: object
                       endpoint:
@@ -2766,7 +2905,7 @@ spec:
                   description: The use of an instance's data volume. It is updated when it has changed by five percent.
                   properties:
                     heldBy:
-                      description: "What keeps WAL in a twentieth of the volume or more: `the archive`, or `slot NAME`."
+                      description: "The holder of WAL that fills a twentieth of the volume or more: `the archive`, or `slot NAME`."
                       nullable: true
                       type: string
                     sizeBytes:

@@ -87,7 +87,10 @@ pub fn is_confirmed(shard: &MultiShard, cx: &Context) -> bool {
 pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, writes: bool) -> bool {
     let (Some(primary), Some(_)) = (&roles.primary, &shard.spec.backup.s3) else { return false };
     if roots::foreign(shard, cx).is_some()
-        || !cx.memory.backups.known(shard, |known| known.mark.is_due(writes, cx.clock.moment()))
+        || !cx.memory.backups.known(shard, |known| {
+            // The pods stop archiving by themselves once they see a foreign mark.
+            known.mark.is_due(writes || known.archive.fails(), cx.clock.moment())
+        })
     {
         return false;
     }

@@ -3,14 +3,17 @@
 //! A generated password is the same on all shards of a database. Its source is the role's connection Secret of the
 //! leading shard. Users replace the password by deleting this Secret, or by changing the password in it.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::api::core::v1::Secret;
-use multigres_crds::defaults;
 use multigres_crds::v1alpha1::{DatabaseRole, MultiShard, SecretKeyReference};
+use multigres_crds::{defaults, names};
 use multigres_planner::Reason;
-use multigres_planner::logins::MONITOR;
+use multigres_planner::logins::{Declared, MONITOR};
 use multigres_planner::password::StoredPassword;
 use multigres_webhooks::report::quote;
 
+use crate::build::secrets::role_passwords;
 use crate::controllers::child::secrets;
 use crate::controllers::shard::Context;
 use crate::status::Trouble;
@@ -50,8 +53,34 @@ pub async fn of_application(
         Some(password) => Ok(password),
         // A user has deleted the Secret.
         None if has_role => Ok(secrets::random_password()),
-        None => Ok(of_other_shards(shard, cx, &role.name).await?.unwrap_or_else(secrets::random_password)),
+        None => match of_other_shards(shard, cx, &role.name).await? {
+            Some(password) => Ok(password),
+            None => Ok(kept(shard, cx, &role.name).await?.unwrap_or_else(secrets::random_password)),
+        },
     }
+}
+
+/// The password that a role had in an earlier cluster of this name.
+async fn kept(shard: &MultiShard, cx: &Context, role: &str) -> Result<Option<String>, Trouble> {
+    let name = names::role_passwords(&shard.spec.cluster, &shard.spec.database);
+    Ok(StoredPassword::of(secrets::read(shard, cx, &name).await?.as_ref(), role).into_password())
+}
+
+/// Keeps the generated passwords for a later cluster, once all of them are known.
+pub async fn keep(shard: &MultiShard, cx: &Context, wanted: &[Declared<'_>]) -> Option<Trouble> {
+    let generated =
+        shard.spec.all_roles().filter(|role| role.can_log_in() && role.password_secret_ref.is_none());
+    let with_password = |role: &DatabaseRole| {
+        let found = wanted.iter().find(|wanted| wanted.name == role.name)?;
+        Some((found.name, found.password.clone()?))
+    };
+    let passwords = generated.map(with_password).collect::<Option<BTreeMap<_, _>>>()?;
+    let is_empty = passwords.is_empty();
+    let manifest = role_passwords(shard, passwords);
+    if !shard.spec.leads_database() || (is_empty && cx.objects.get(&manifest.key()).is_none()) {
+        return None;
+    }
+    secrets::publish(shard, cx, &manifest).await
 }
 
 /// The password of the PostgreSQL exporter.

@@ -196,7 +196,7 @@ fn password_missing(shard: &MultiShard, cx: &Context) -> Trouble {
     }
     let message = format!(
         "Secret {} does not exist, and no other Secret has the password that the data was initialized with. Restore the \
-         Secret: PostgreSQL accepts no other password. Running pods keep running, and none is replaced until then.",
+         Secret, or set a new password as docs/disasters.md says. Running pods keep running, and none is replaced until then.",
         shard.spec.password.secret_key_ref.name
     );
     Trouble::lasting(Reason::PasswordMissing, message)

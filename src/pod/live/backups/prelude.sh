@@ -10,9 +10,9 @@ export PGBACKREST_LOCK_PATH=/data/pgbackrest/server-lock
 export PGBACKREST_ARCHIVE_ASYNC=n
 unset PGBACKREST_PROCESS_MAX PGBACKREST_ARCHIVE_GET_QUEUE_MAX PGBACKREST_ARCHIVE_PUSH_QUEUE_MAX
 
-# Prints the backups in one line. Their references would grow with the square of their number.
+# Prints the backups in one line. Their references would grow with the square of their number. An error can quote encrypted bytes.
 backups() {
     local json
     json=$(pgbackrest --output=json info) || return
-    sed 's/^/info /; s/"reference":\[[^]]*\]/"reference":null/g' <<<"$json"
+    LC_ALL=C sed '/FormatError/s/[^ -~]//g; s/^/info /; s/"reference":\[[^]]*\]/"reference":null/g' <<<"$json"
 }

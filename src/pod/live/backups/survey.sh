@@ -6,6 +6,11 @@
 # them again, in turn. If $2 is "expiry" or "restore", so are all full backups, what builds on the last one, and the WAL since
 # the newest backup.
 export PGBACKREST_IO_TIMEOUT=15
+# The next pod gets the key that the Secret has now, so that one must open the repository.
+if [[ -e /var/run/secrets/encryption/key ]]; then
+    IFS= read -r -d '' PGBACKREST_REPO1_CIPHER_PASS </var/run/secrets/encryption/key || true
+    export PGBACKREST_REPO1_CIPHER_PASS
+fi
 history=$1 purpose=${2-}
 BACKUPS_IN_TURN=16 DIRECTORIES_IN_TURN=32 SECONDS_FOR_OLD_WAL=60
 [[ $purpose != expiry ]] || SECONDS_FOR_OLD_WAL=0

@@ -68,6 +68,15 @@ pub const CREATED: &[Warned] = &[
         |c| database(c, 0)["spec"]["primaryService"] = json!({"type": "NodePort"}),
     ),
     (
+        "L11",
+        |c| database(c, 0)["spec"]["furtherDatabases"] = json!([{"name": "wiki"}]),
+        "\"short\": further database \"wiki\" gets no Secret; give it a role",
+        |c| {
+            database(c, 0)["spec"]["furtherDatabases"] =
+                json!([{"name": "wiki", "roles": [{"name": "wiki", "access": "owner"}]}]);
+        },
+    ),
+    (
         "B10",
         |c| c["spec"]["backup"] = full_backups("* 2 * * *"),
         "backup \"* 2 * * *\" has runs 1 min apart; check its minute and hour",
@@ -341,6 +350,12 @@ pub const CREATED: &[Warned] = &[
     (
         "W11",
         nothing,
+        "backups are on one volume: its loss costs all earlier times, but no data of the instances; use backup.s3",
+        backed_up,
+    ),
+    (
+        "W11",
+        |c| c["spec"]["databases"]["backupServer"] = json!(false),
         "no spec.backup: each shard needs a 27Gi ReadWriteMany volume of the default StorageClass",
         backed_up,
     ),

@@ -56,7 +56,10 @@ pub const CHANGED: &[Warned] = &[
     ),
     (
         "W18",
-        |c| c["spec"]["workloadRevision"] = json!(1),
+        |c| {
+            c["spec"]["workloadRevision"] = json!(1);
+            c["spec"]["databases"]["backupServer"] = json!(false);
+        },
         "workloadRevision 8 → 1 reverts the fixes of later revisions: see docs/revisions.md",
         nothing,
     ),

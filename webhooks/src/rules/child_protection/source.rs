@@ -219,6 +219,8 @@ impl FieldSource<'_> {
                 [Field("retention"), ..] => backup.retention.is_some(),
                 [Field("drill"), ..] => backup.drill.is_some(),
                 [Field("compression"), ..] => backup.compression.is_some(),
+                [Field("ifExists"), ..] => backup.if_exists.is_some(),
+                [Field("takeOverFrom"), ..] => backup.take_over_from.is_some(),
                 _ => backup.has_location(),
             })
         };

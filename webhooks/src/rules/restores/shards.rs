@@ -139,7 +139,10 @@ pub(super) fn match_retained_volumes(
         report.error(path, Reason::NotFound, shard, message);
     } else if let Some(claim) = unused.first().filter(|_| restore.from.shard.is_none()) {
         // It may be that of a table group that was removed long ago.
-        report.warn(format!("no shard is restored from volume {}: is a table group missing?", quote(claim)));
+        report.warn(format!(
+            "no shard is restored from volume {}: add its table group, or name it in repository.claim",
+            quote(claim)
+        ));
     }
     true
 }

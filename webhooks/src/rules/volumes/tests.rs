@@ -40,12 +40,7 @@ fn volume_claims_are_checked() {
             (primary(volume("0")), &[&storage]),
             (primary(volume("-1Gi")), &[&storage]),
             (primary(volume("1 Gi")), &[&storage]),
-            (
-                primary(json!({})),
-                &[
-                    &format!("Required {PRIMARY_PATH}.resources.requests.storage"),
-                ],
-            ),
+            (primary(json!({})), &[&format!("Required {PRIMARY_PATH}.resources.requests.storage")]),
             (
                 primary(json!(null)),
                 &[

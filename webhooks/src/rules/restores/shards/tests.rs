@@ -126,7 +126,7 @@ fn the_shards_are_those_of_the_source() {
 
 #[test]
 fn a_source_that_is_gone_needs_a_volume_for_each_shard() {
-    let unused = "no shard is restored from volume \"prod-full-big-0-80-backup\": is a table group missing?";
+    let unused = "no shard is restored from volume \"prod-full-big-0-80-backup\": add its table group, or name it in repository.claim";
     for (groups, shards, pool, expected) in [
         (GROUPS, ALL, None, None),
         (GROUPS, &ALL[..2], None, Some("NotFound ~")),
