@@ -323,6 +323,13 @@ impl Shard<'_> {
     }
 }
 
+const BACKUP: &str = "-backup";
+
+/// True if a claim of a shard is that of a backup volume, with or without a `name`.
+pub fn is_backup_claim(name: &str) -> bool {
+    name.ends_with(BACKUP)
+}
+
 /// Prefix of the names of a shard's objects, for callers that need several names.
 #[derive(Clone, Debug)]
 pub struct ShardBase(CommonPrefix);
@@ -338,7 +345,7 @@ impl ShardBase {
     }
 
     pub fn backup(&mut self) -> &str {
-        self.0.with("-backup")
+        self.0.with(BACKUP)
     }
 
     pub fn repository(&mut self) -> &str {

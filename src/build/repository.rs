@@ -41,7 +41,7 @@ pub enum Repository {
         host: String,
         /// The certificate that it accepts.
         certificate: Box<Volume>,
-        /// The key of its encryption, which only the clients have.
+        /// The key of its encryption, which the clients send to the server.
         key: Option<SecretKeyReference>,
     },
     /// A prefix in a bucket.

@@ -2,6 +2,7 @@
 
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
+use multigres_crds::names;
 use multigres_crds::v1alpha1::{ImportStatus, MultiShard};
 use multigres_planner::shard::{Decision, Pool, ShardState};
 
@@ -83,7 +84,7 @@ fn keep_former_backups(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
         if object.has_label(labels::COMPONENT, labels::REPOSITORY_COMPONENT) {
             return pods.iter().any(|(_, pod)| pod.has_label(labels::REPOSITORY, &key.name));
         }
-        key.kind == "PersistentVolumeClaim" && key.name.ends_with("-backup")
+        key.kind == "PersistentVolumeClaim" && names::is_backup_claim(&key.name)
     };
     wanted.kept.extend(objects.into_iter().filter(is_kept).map(|(key, _)| key));
 }

@@ -14,13 +14,12 @@ use multigres_crds::v1alpha1::{self, IfExists, MultiShard, RECOVERED};
 use multigres_planner::Reason;
 use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
 
-use super::restore::{self, RestoreReport};
-use super::{Context, job_message};
+use super::Context;
+use super::restore::{self, Attempt, RestoreReport};
 use crate::build::job::REQUEST;
 use crate::build::restore::{NO_BACKUPS, recovery};
 use crate::controllers::child::secrets::other_shards;
-use crate::controllers::child::wanted::{Wanted, missing};
-use crate::observe::{ObjectKey, Observed};
+use crate::controllers::child::wanted::Wanted;
 use crate::status::{ConditionState, Trouble};
 
 /// Time after which a failed Job is repeated.
@@ -57,17 +56,21 @@ pub fn needed_bytes(shard: &MultiShard) -> Option<i64> {
 }
 
 /// Holds back the pods of a shard until it has its data: from its own backups, or else from those of `restoreFrom`. `sizes`
-/// are those of its volumes, which its status may lack yet.
+/// are those of its volumes.
 pub async fn plan(
     shard: &MultiShard,
     cx: &Context,
     sizes: BTreeMap<String, Quantity>,
     wanted: &mut Wanted,
 ) -> RestoreReport {
-    match of_own(shard, cx, sizes.clone(), wanted).await {
+    let report = match of_own(shard, cx, sizes.clone(), wanted).await {
         Break(report) => report,
         Continue(recovered) => RestoreReport { recovered, ..restore::plan(shard, cx, sizes, wanted).await },
+    };
+    if report.trouble.is_some() {
+        wanted.manifests.retain(|manifest| manifest.resource.kind != "StatefulSet");
     }
+    report
 }
 
 /// Continues with the condition if the shard does not come back from its own backups.
@@ -77,48 +80,35 @@ async fn of_own(
     sizes: BTreeMap<String, Quantity>,
     wanted: &mut Wanted,
 ) -> ControlFlow<RestoreReport, Option<ConditionState>> {
-    let is_restored = reason(shard) == Some(Reason::Restored);
+    let (name, now) = (shard.spec.names().recovery(), cx.clock.now().0);
+    let attempt = Attempt::observe(shard, cx, &name);
+    if reason(shard) == Some(Reason::Restored) {
+        let is_log_old = RestoreSituation { is_restored: true, ..attempt.situation("") }.is_log_old(now);
+        wanted.kept.extend((!is_log_old).then_some(attempt.job));
+        return Break(RestoreReport { recovered: recorded(shard), ..RestoreReport::default() });
+    }
     let is_asked = shard.spec.backup.if_exists == Some(IfExists::Restore);
-    if is_asked && !is_restored && loses_its_volumes(shard, cx) {
-        wanted.manifests.retain(|manifest| manifest.resource.kind != "StatefulSet");
+    if is_asked && loses_its_volumes(shard, cx) {
         let trouble = Trouble::passing(Reason::Restoring, "The former volumes are still being deleted.");
         return Break(RestoreReport { trouble: Some(trouble), ..RestoreReport::default() });
     }
-    let has_begun = restore::has_data(shard, cx) || restore::condition(shard).is_some();
-    if !is_restored && (has_begun || !is_asked) {
+    if !is_asked || restore::has_data(shard, cx) || restore::condition(shard).is_some() {
         return Continue(recorded(shard));
     }
-    let (namespace, name, now) = (shard.namespace_str(), shard.spec.names().recovery(), cx.clock.now().0);
-    let [job, claim] = ["Job", "PersistentVolumeClaim"].map(|kind| ObjectKey::new(kind, namespace, &name));
-    let mut grown = shard.clone();
-    grown.status.get_or_insert_default().grown_volumes = sizes;
-    let objects = recovery(&grown, &cx.environment);
-    let request = objects.first().and_then(|first| first.label(REQUEST)).unwrap_or_default().to_owned();
-    let is_current = |object: &Observed| object.has_label(REQUEST, &request);
-    let run = |job: Observed| (job.job.as_deref().copied().unwrap_or_default(), is_current(&job));
-    let volume = cx.objects.get(&claim);
-    let situation = RestoreSituation {
-        is_restored,
-        job: cx.objects.get(&job).filter(|job| !job.deleting).map(run),
-        has_former_volume: volume.as_ref().is_some_and(|volume| volume.deleting || !is_current(volume)),
-        has_source: true,
-        ..RestoreSituation::default()
-    };
-    if is_restored {
-        wanted.kept.extend((!situation.is_log_old(now)).then_some(job));
-        return Break(RestoreReport { recovered: recorded(shard), ..RestoreReport::default() });
-    }
+    let objects = recovery(&restore::with_sizes(shard, sizes), &cx.environment);
+    let request = objects.first().and_then(|first| first.label(REQUEST)).unwrap_or_default();
+    let situation = RestoreSituation { has_source: true, ..attempt.situation(request) };
     let step = situation.step();
     if matches!(step, RestoreStep::Create | RestoreStep::Await) {
-        wanted.manifests.extend(missing(objects, step == RestoreStep::Await, volume.as_ref()));
+        wanted.manifests.extend(attempt.missing(objects));
     }
-    let output = if situation.job.is_some() { job_message::read(cx, namespace, &name).await } else { None };
+    let output = attempt.message(cx).await;
     // Without its message, not even a Job that has succeeded says anything.
     let ended = situation.job.and_then(|(run, _)| run.ended);
     let is_repeated =
         ended.is_some_and(|(at, is_good)| (!is_good || output.is_none()) && now.duration_since(at) > RETRY);
     if step != RestoreStep::Replace {
-        wanted.kept.extend([claim].into_iter().chain((!is_repeated).then_some(job)));
+        wanted.kept.extend([attempt.claim].into_iter().chain((!is_repeated).then_some(attempt.job)));
     }
     let (condition, trouble) = match (step, output) {
         (RestoreStep::Start, Some(output)) if output == NO_BACKUPS => {
@@ -156,7 +146,6 @@ async fn of_own(
             })
         }
     };
-    wanted.manifests.retain(|manifest| manifest.resource.kind != "StatefulSet");
     Break(RestoreReport { recovered: Some(condition), trouble: Some(trouble), condition: None })
 }
 

@@ -14,6 +14,7 @@ use multigres_planner::Reason;
 use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
 
 use super::{Context, job_message};
+use crate::build::Manifest;
 use crate::build::job::REQUEST;
 use crate::build::repository::Repository;
 use crate::build::restore;
@@ -36,8 +37,56 @@ pub struct RestoreReport {
     pub recovered: Option<ConditionState>,
 }
 
-/// Holds back the pods of a shard until its data is restored, if `restoreFrom` is set. `sizes` are those of its volumes,
-/// which its status may lack yet.
+/// The Job that restores a shard and its volume, as far as they exist.
+pub struct Attempt {
+    /// The key of the Job.
+    pub job: ObjectKey,
+    /// The key of its volume.
+    pub claim: ObjectKey,
+    run: Option<Observed>,
+    volume: Option<Observed>,
+}
+
+impl Attempt {
+    /// Both objects have this name.
+    pub fn observe(shard: &MultiShard, cx: &Context, name: &str) -> Self {
+        let [job, claim] =
+            ["Job", "PersistentVolumeClaim"].map(|kind| ObjectKey::new(kind, shard.namespace_str(), name));
+        let (run, volume) = (cx.objects.get(&job).filter(|job| !job.deleting), cx.objects.get(&claim));
+        Self { job, claim, run, volume }
+    }
+
+    /// What the objects tell about the request with this digest.
+    pub fn situation(&self, request: &str) -> RestoreSituation {
+        let is_current = |object: &Observed| object.has_label(REQUEST, request);
+        let run = |job: &Observed| (job.job.as_deref().copied().unwrap_or_default(), is_current(job));
+        RestoreSituation {
+            job: self.run.as_ref().map(run),
+            has_former_volume: self.volume.as_ref().is_some_and(|it| it.deleting || !is_current(it)),
+            ..RestoreSituation::default()
+        }
+    }
+
+    /// Those of its objects that must be created.
+    pub fn missing(&self, objects: Vec<Manifest>) -> Vec<Manifest> {
+        missing(objects, self.run.is_some(), self.volume.as_ref())
+    }
+
+    /// The message with which the last pod of the Job ended.
+    pub async fn message(&self, cx: &Context) -> Option<String> {
+        self.run.as_ref()?;
+        job_message::read(cx, &self.job.namespace, &self.job.name).await
+    }
+}
+
+/// A shard with the sizes of its volumes, which its status may lack yet.
+pub fn with_sizes(shard: &MultiShard, sizes: BTreeMap<String, Quantity>) -> MultiShard {
+    let mut grown = shard.clone();
+    grown.status.get_or_insert_default().grown_volumes = sizes;
+    grown
+}
+
+/// Plans the restore that `restoreFrom` asks for. `sizes` are those of the shard's volumes.
 pub async fn plan(
     shard: &MultiShard,
     cx: &Context,
@@ -45,45 +94,31 @@ pub async fn plan(
     wanted: &mut Wanted,
 ) -> RestoreReport {
     let Some(from) = shard.spec.restore_from.as_deref() else { return RestoreReport::default() };
-    let namespace = shard.namespace_str();
-    let name = shard.spec.names().restore();
-    let key = |kind| ObjectKey::new(kind, namespace, &name);
+    let attempt = Attempt::observe(shard, cx, &shard.spec.names().restore());
     let source = source(shard, cx, from);
-    let is_current = |object: &Observed| object.has_label(REQUEST, &restore::request(from));
-    let run = |job: Observed| (job.job.as_deref().copied().unwrap_or_default(), is_current(&job));
-    let volume = cx.objects.get(&key("PersistentVolumeClaim"));
     let situation = RestoreSituation {
         is_restored: restored(shard).is_some(),
         has_data: has_data(shard, cx),
-        job: cx.objects.get(&key("Job")).filter(|job| !job.deleting).map(run),
-        has_former_volume: volume.as_ref().is_some_and(|volume| volume.deleting || !is_current(volume)),
         has_source: source.is_some(),
+        ..attempt.situation(&restore::request(from))
     };
     let step = situation.step();
     if let (RestoreStep::Create | RestoreStep::Await, Some(source)) = (step, &source) {
-        let mut grown = shard.clone();
-        grown.status.get_or_insert_default().grown_volumes = sizes;
-        let objects = restore::restore(&grown, from, source, &cx.environment);
-        wanted.manifests.extend(missing(objects, step == RestoreStep::Await, volume.as_ref()));
+        let objects = restore::restore(&with_sizes(shard, sizes), from, source, &cx.environment);
+        wanted.manifests.extend(attempt.missing(objects));
     }
+    let job_output = if situation.is_restored { None } else { attempt.message(cx).await };
     match step {
         // Keep the volume, so that another attempt can continue.
-        RestoreStep::Await | RestoreStep::Fail => {
-            wanted.kept.extend([key("Job"), key("PersistentVolumeClaim")]);
-        }
+        RestoreStep::Await | RestoreStep::Fail => wanted.kept.extend([attempt.job, attempt.claim]),
         RestoreStep::Start | RestoreStep::Ignore if !situation.is_log_old(cx.clock.now().0) => {
-            wanted.kept.push(key("Job"));
+            wanted.kept.push(attempt.job);
         }
         _ => {}
     }
-    let has_message = situation.job.is_some() && !situation.is_restored;
-    let job_output = if has_message { job_message::read(cx, namespace, &name).await } else { None };
     let report = report(shard, from, step, job_output.as_deref());
     if step == RestoreStep::Start && !situation.is_restored {
         announce(shard, cx, &report).await;
-    }
-    if report.trouble.is_some() {
-        wanted.manifests.retain(|manifest| manifest.resource.kind != "StatefulSet");
     }
     report
 }
@@ -241,7 +276,7 @@ fn source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Reposi
     let claim = names.backup();
     let has_moved = claims(namespace, &names, cx)
         .iter()
-        .any(|(key, _)| key.name.ends_with("-backup") && key.name != claim);
+        .any(|(key, _)| names::is_backup_claim(&key.name) && key.name != claim);
     let exists = cx.objects.get(&ObjectKey::new("PersistentVolumeClaim", namespace, &claim)).is_some();
     (exists && !has_moved).then_some(Repository::Volume { claim, path: None, beside: None, key: None })
 }

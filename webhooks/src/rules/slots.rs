@@ -22,7 +22,7 @@ rule!(
     P09 = cluster: can_follow, child: can_follow_in_shard
 );
 
-/// What the failover of slots depends on.
+/// The settings of a shard that decide if its slots can follow the primary.
 struct Shard<'a> {
     is_single: bool,
     revision: Option<i32>,

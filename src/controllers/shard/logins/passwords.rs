@@ -68,6 +68,9 @@ async fn kept(shard: &MultiShard, cx: &Context, role: &str) -> Result<Option<Str
 
 /// Keeps the generated passwords for a later cluster, once all of them are known.
 pub async fn keep(shard: &MultiShard, cx: &Context, wanted: &[Declared<'_>]) -> Option<Trouble> {
+    if !shard.spec.leads_database() {
+        return None;
+    }
     let generated =
         shard.spec.all_roles().filter(|role| role.can_log_in() && role.password_secret_ref.is_none());
     let with_password = |role: &DatabaseRole| {
@@ -77,7 +80,7 @@ pub async fn keep(shard: &MultiShard, cx: &Context, wanted: &[Declared<'_>]) -> 
     let passwords = generated.map(with_password).collect::<Option<BTreeMap<_, _>>>()?;
     let is_empty = passwords.is_empty();
     let manifest = role_passwords(shard, passwords);
-    if !shard.spec.leads_database() || (is_empty && cx.objects.get(&manifest.key()).is_none()) {
+    if is_empty && cx.objects.get(&manifest.key()).is_none() {
         return None;
     }
     secrets::publish(shard, cx, &manifest).await
