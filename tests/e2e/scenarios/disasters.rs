@@ -21,7 +21,7 @@ use crate::connection::Connection;
 pub const NAMESPACE: &str = "disaster";
 /// The namespace of the S3 server, which outlasts the disasters.
 const ELSEWHERE: &str = "multigres";
-const KEY: &str = "correct horse battery staple";
+pub const KEY: &str = "correct horse battery staple";
 const SECRET_ROW: &str = "a row that nobody may read";
 /// The bucket after the first scenario, which the second one begins with.
 const SAVED: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/bucket");
@@ -43,12 +43,13 @@ async fn prepare(node: &Node, key: &str) -> anyhow::Result<()> {
             Secret { metadata: ObjectMeta { name: Some(name.to_owned()), ..ObjectMeta::default() }, ..found };
         Api::namespaced(node.client(), NAMESPACE).create(&PostParams::default(), &copy).await?;
     }
-    write_key(node, key).await
+    write_key(node, NAMESPACE, key).await
 }
 
-async fn write_key(node: &Node, key: &str) -> anyhow::Result<()> {
+/// Writes `key` into the Secret `encryption`.
+pub async fn write_key(node: &Node, namespace: &str, key: &str) -> anyhow::Result<()> {
     let secret = serde_json::json!({
-        "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "encryption", "namespace": NAMESPACE}, "stringData": {"key": key},
+        "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "encryption", "namespace": namespace}, "stringData": {"key": key},
     });
     node.kubectl().must_with_stdin(["apply", "-f", "-"], &secret.to_string()).await.map(drop)
 }
@@ -84,7 +85,7 @@ async fn write(cluster: &Cluster) -> anyhow::Result<()> {
 async fn has_come_back(cluster: &Cluster, rows: usize) -> anyhow::Result<()> {
     let (found, status) = (read(cluster, ROWS).await?, cluster.see().await?.shard_status());
     ensure!(has_words(&found, &[rows]), "not {rows} rows: {found}");
-    let said = condition(&status.conditions, RECOVERED).context("there is no condition")?;
+    let said = condition(&status.conditions, RECOVERED).context("the shard lacks the condition Recovered")?;
     cluster.report.note(&said.message);
     ensure!(said.status == "True" && said.message.contains("WAL to 20"), "{said:?}");
     Ok(())
@@ -138,7 +139,7 @@ pub async fn the_same_manifest_finds_its_backups(bench: &mut Bench) -> anyhow::R
     prepare(node, "another key").await?;
     let corrected = async {
         report.note(&until_said(node, "the encryption key is wrong").await?);
-        write_key(node, KEY).await
+        write_key(node, NAMESPACE, KEY).await
     };
     let (cluster, ()) = tokio::try_join!(Cluster::applied(node, report, manifest()), corrected)?;
     has_come_back(&cluster, 300).await?;

@@ -287,10 +287,6 @@ pub const SCENARIOS: &[Scenario] = &[
         "Only data volumes are retained"
     ),
     scenario!(repository::backups_move_to_a_bucket, "Backups move from a volume to a bucket"),
-    scenario!(
-        repository::backups_move_to_a_server_and_another_class,
-        "A stored cluster gets a server for its backups"
-    ),
     scenario!(disasters::the_same_manifest_finds_its_backups, "A namespace is lost twice"),
     scenario!(disasters::volumes_are_enough, "A cluster is created again on its volumes"),
     scenario!(copies::a_slow_restore_shows_its_progress, "The Job of a restore is slow"),
@@ -349,6 +345,7 @@ pub const SCENARIOS: &[Scenario] = &[
         shards::each_shard_is_restored_from_a_bucket,
         "Shards fail over, and are restored from a bucket"
     ),
+    scenario!(shards::all_shards_come_back_or_none, "Two shards lose all but their backup volumes"),
     scenario!(
         growth::volumes_grow_before_they_fill,
         "Volumes grow by themselves, and fill up at their limit"
@@ -366,6 +363,11 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(etcd::a_member_that_lost_its_volume_is_replaced, "An etcd member loses its volume"),
     scenario!(etcd::members_are_added_and_removed, "The number of etcd members changes"),
     scenario!(online::the_status_was_always_correct, "Errors of the status"),
+    scenario!(
+        repository::backups_move_to_a_server_and_another_class,
+        "A stored cluster gets a server for its backups"
+    )
+    .on(NodeOptions::default),
     scenario!(disasters::another_control_plane_takes_over, "Another Kubernetes cluster gets the bucket")
         .on(NodeOptions::default),
     scenario!(certificates::a_pair_outlives_its_certificate, "The certificate of two instances expires")

@@ -2,21 +2,24 @@
 
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 use kube::runtime::wait::await_condition;
 use multigres_crds::labels;
-use multigres_crds::v1alpha1::MultiShard;
+use multigres_crds::v1alpha1::{DrillResult, MultiShard};
+use serde_json::json;
 use testbed::{Node, Plugin};
 use tokio::time::timeout;
 
-use super::backups::{backed_up, full_backup, set_backup, until_only_backup};
+use super::backups::{backed_up, ended, full_backup, request, set_backup, until_only_backup};
+use super::disasters::{KEY, write_key};
 use super::failover::primary;
 use super::new_bucket::new_database;
 use super::plugin::run;
-use super::restore::{archive, bucket, delete, has_words, manifest, read, without_drills};
+use super::restore::{archive, bucket, delete, drill, has_words, manifest, read, without_drills};
 use super::rollout::all_are_replaced;
 use super::volumes::lose_volume;
 use crate::bench::{Bench, OPERATOR, SHARED_BACKUPS, STAYS, in_databases};
@@ -145,10 +148,12 @@ pub async fn backups_move_to_a_bucket(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await
 }
 
-/// The server first gets the volume that the instances have shared, with its backups. The next volume grows by itself.
+/// The server first gets the volume that the instances have shared, with its backups. The next volume is encrypted, and grows
+/// by itself. NetworkPolicies are enforced all the time.
 pub async fn backups_move_to_a_server_and_another_class(bench: &mut Bench) -> anyhow::Result<()> {
     const SERVED: &str = "    backupServer: true\n";
-    const FILLS: &str = "create table filler as select sha512(i::text::bytea) || sha512(('-' || i)::bytea) from generate_series(1, 300000) i";
+    const FILLS: &str = "create table filler as select sha512(i::text::bytea) || sha512(('-' || i)::bytea) from generate_series(1, 390000) i";
+    bench.node.enforce_network_policies().await?;
     let mut cluster = alone(bench, on_a_volume("served")).await?;
     let first = backed_up(&cluster).await?.backups().recoverable;
     let episode = Episode::begin(&cluster, "backups get a server");
@@ -166,7 +171,10 @@ pub async fn backups_move_to_a_server_and_another_class(bench: &mut Bench) -> an
 
     let claim = "{storageClassName: limited, growUpTo: 1Gi, resources: {requests: {storage: 64Mi}}}";
     let episode = Episode::begin(&cluster, "backups move to another class");
-    set_backup(&mut cluster, &format!("filesystem: {{name: other, volumeClaimTemplate: {claim}}}")).await?;
+    write_key(&bench.node, cluster.manifest.namespace, KEY).await?;
+    let key = "encryptionKeySecretRef: {name: encryption, key: key}";
+    let location = format!("filesystem: {{name: other, {key}, volumeClaimTemplate: {claim}}}");
+    set_backup(&mut cluster, &location).await?;
     let has_moved = |seen: &Seen| {
         let claim = seen.shard_status().repository.and_then(|it| it.claim);
         claim.is_some_and(|it| {
@@ -192,9 +200,39 @@ pub async fn backups_move_to_a_server_and_another_class(bench: &mut Bench) -> an
         Ok(())
     })
     .await?;
+    set_backup(&mut cluster, &format!("{location}, drill: {{cron: '* * * * *'}}")).await?;
+    drill(&cluster, "passed", |drill| drill.result == DrillResult::Passed).await?;
+    set_backup(&mut cluster, &location).await?;
     all_rows_are_restored(&bench.node, &cluster).await?;
-    drop(cluster);
-    bench.discard_cluster().await
+    depends_on_its_key(&bench.node, &cluster).await
+}
+
+/// The files of a served volume are encrypted, and the status names a key that was changed.
+async fn depends_on_its_key(node: &Node, cluster: &Cluster) -> anyhow::Result<()> {
+    const BEGINNINGS: &str =
+        "find /backups -type f -size +0 -exec sh -c 'head -c 8 $0; echo' {} ';' | sort -u";
+    let server = cluster.kubectl(&["get", "pods", "-l", labels::REPOSITORY, "-o", "name"]).await?;
+    let server =
+        server.lines().find(|pod| pod.contains("-repository")).context("no pod serves the backups")?;
+    let beginnings = cluster.kubectl(&["exec", server, "--", "sh", "-c", BEGINNINGS]).await?;
+    ensure!(beginnings.trim() == "Salted__", "not all files are encrypted: {beginnings}");
+
+    write_key(node, cluster.manifest.namespace, "another key").await?;
+    let names_it = |seen: &Seen| {
+        seen.condition("BackedUp").is_some_and(|(status, _, said)| status == "False" && said.contains(" key"))
+    };
+    // The repository is checked after each backup. The kubelet may not have updated the file of the key by then.
+    for attempt in 0.. {
+        let name =
+            request(cluster, &format!("with-the-former-key-{attempt}"), json!({"type": "full"})).await?;
+        ended(cluster, &name).await?;
+        if let Ok(seen) = cluster.within(Duration::from_secs(15), "the key is named", names_it).await {
+            cluster.report.note(seen.condition("BackedUp").unwrap_or_default().2);
+            break;
+        }
+        ensure!(attempt < 5, "the status does not name the changed key");
+    }
+    Ok(())
 }
 
 async fn move_backups(cluster: &mut Cluster) -> anyhow::Result<()> {

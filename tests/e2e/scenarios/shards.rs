@@ -8,7 +8,9 @@ use multigres_crds::resolve::key_byte;
 use serde_json::{Value, json};
 
 use self::database::{Database, MULTIGRES, POSTGRES};
-pub use self::restores::{each_shard_is_restored_from_a_bucket, each_shard_is_restored_from_a_volume};
+pub use self::restores::{
+    all_shards_come_back_or_none, each_shard_is_restored_from_a_bucket, each_shard_is_restored_from_a_volume,
+};
 use super::external::{self, run_etcd};
 use super::proposal::sized;
 use crate::bench::{Bench, delete_namespace};

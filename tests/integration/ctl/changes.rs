@@ -11,11 +11,11 @@ use crate::samples::{SMALL, condition, converged};
 
 const RESTART: &str = "app/0-inf: 3 pods restart one at a time, primary last";
 
-fn manifest(namespace: &Namespace<'_>, changes: &Value, work_mem: &str) -> Value {
+fn manifest(namespace: &Namespace<'_>, changes: &Value, wal_buffers: &str) -> Value {
     let mut cluster: Value = serde_saphyr::from_str(SMALL).unwrap();
     cluster["metadata"]["namespace"] = json!(namespace.name);
     cluster["spec"]["changes"] = changes.clone();
-    cluster["spec"]["databases"]["postgresql"] = json!({"parameters": {"work_mem": work_mem}});
+    cluster["spec"]["databases"]["postgresql"] = json!({"parameters": {"wal_buffers": wal_buffers}});
     cluster
 }
 
@@ -89,8 +89,8 @@ fn window(start: Timestamp) -> Value {
     json!({"windows": [{"cron": start.strftime("%M %H * * *").to_string(), "duration": "1h"}]})
 }
 
-async fn work_mem_is(namespace: &Namespace<'_>, size: &str) -> Value {
-    let has_it = |shard: &Value| shard["spec"]["parameters"]["work_mem"] == size;
+async fn buffers_are(namespace: &Namespace<'_>, size: &str) -> Value {
+    let has_it = |shard: &Value| shard["spec"]["parameters"]["wal_buffers"] == size;
     namespace.until("multishard", "small-app-default-0-inf", size, has_it).await
 }
 
@@ -109,18 +109,18 @@ async fn a_restart_waits_for_its_window_or_for_the_command() {
     namespace.apply(&manifest(&namespace, &later, "4MB").to_string()).await.unwrap();
     converged(&namespace, "small").await;
     assert!(person.must(&["proceed", "small"]).contains("nothing waits"));
-    let before = work_mem_is(&namespace, "4MB").await;
+    let before = buffers_are(&namespace, "4MB").await;
 
     let output = namespace.apply(&manifest(&namespace, &later, "8MB").to_string()).await.unwrap();
     assert!(output.contains(RESTART) && output.contains("this change waits for the window of"), "{output}");
     let cluster = waiting(&namespace).await;
     assert!(cluster["status"]["changes"]["waiting"][0].as_str().unwrap().starts_with(RESTART), "{cluster:#}");
     assert_eq!(condition(&cluster, "Progressing"), Some(("False", "AwaitingWindow")));
-    assert_eq!(work_mem_is(&namespace, "4MB").await["spec"], before["spec"]);
+    assert_eq!(buffers_are(&namespace, "4MB").await["spec"], before["spec"]);
     assert!(person.must(&["status", "small"]).contains("A change waits for the window of"));
 
     assert!(person.must(&["proceed", "small"]).contains(RESTART));
-    work_mem_is(&namespace, "8MB").await;
+    buffers_are(&namespace, "8MB").await;
     let has_begun = |cluster: &Value| condition(cluster, "ChangesWaiting").is_none();
     namespace.until("multigrescluster", "small", "begun", has_begun).await;
 
@@ -130,5 +130,5 @@ async fn a_restart_waits_for_its_window_or_for_the_command() {
     let start = Timestamp::from_second((Timestamp::now().as_second() + 5) / 60 * 60 + 60).unwrap();
     namespace.apply(&manifest(&namespace, &window(start), "16MB").to_string()).await.unwrap();
     tokio::time::sleep(Timestamp::now().duration_until(start).try_into().unwrap_or_default()).await;
-    work_mem_is(&namespace, "16MB").await;
+    buffers_are(&namespace, "16MB").await;
 }

@@ -3,6 +3,7 @@
 use anyhow::{Context, ensure};
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{Api, ListParams};
+use multigres_crds::labels;
 use multigres_crds::resolve::key_byte;
 use multigres_crds::v1alpha1::{DrillResult, MultiShard};
 use serde_json::{Value, json};
@@ -12,11 +13,13 @@ use super::database::Database;
 use crate::bench::{Bench, delete_namespace};
 use crate::buckets::serve_buckets;
 use crate::cluster::{Manifest, create_namespace, patiently};
+use crate::scenarios::disasters::{KEY, write_key};
 
 const SOURCE: &str = "source";
 const RANGES: [&str; 2] = ["0-80", "80-inf"];
 /// Number of keys that are written in each step.
 const STEP: u32 = 10;
+const ROWS: &str = "select string_agg(id::text, ',' order by id) from orders";
 
 /// The cluster is deleted, and its shards are restored to their ends from the volumes that it has left.
 pub async fn each_shard_is_restored_from_a_volume(bench: &mut Bench) -> anyhow::Result<()> {
@@ -60,19 +63,67 @@ async fn each_shard_is_restored(bench: &mut Bench, s3: Option<&Value>) -> anyhow
         database["tableGroups"][0]["shardTemplate"]["pools"][0]["replicas"] = json!(2);
     };
     let restored = Database::ready(bench, manifest("restored", "again", s3, restore)?).await?;
-    let rows = restored.on_all("select string_agg(id::text, ',' order by id) from orders").await?;
+    let rows = restored.on_all(ROWS).await?;
     ensure!(rows == [0, 1].map(|shard| keys(shard, 1, last)), "the restored shards have {rows:?}");
     patiently(|| each_shard_passes_a_drill(bench)).await?;
     drop(restored);
     delete_namespace(&bench.node, NAMESPACE).await
 }
 
-/// Writes four steps of rows, and waits until they are archived. Returns a time between the last two.
-async fn write_steps(database: &Database<'_>) -> anyhow::Result<Timestamp> {
+/// The same manifest finds two encrypted backup volumes. Then one of these is lost too, and its shard does not start empty.
+pub async fn all_shards_come_back_or_none(bench: &mut Bench) -> anyhow::Result<()> {
+    bench.discard_cluster().await?;
+    let bench = &*bench;
+    create_namespace(&bench.node, NAMESPACE).await?;
+    write_key(&bench.node, NAMESPACE, KEY).await?;
+    let same = || {
+        manifest(SOURCE, "sales", None, |database| {
+            let volume = json!({"resources": {"requests": {"storage": "2Gi"}}});
+            let key = json!({"name": "encryption", "key": "key"});
+            let filesystem = json!({"encryptionKeySecretRef": key, "volumeClaimTemplate": volume});
+            database["backup"] = json!({"ifExists": "Restore", "filesystem": filesystem});
+            database["tableGroups"][0]["shardTemplate"]["pools"][0]["replicas"] = json!(2);
+        })
+    };
+    let lose = format!(
+        "set -e; kubectl delete multigrescluster {SOURCE} --cascade=foreground; kubectl delete pods --all --now
+        kubectl delete $(kubectl get pvc -o name | grep -v -e '-backup$')"
+    );
+    let first = Database::ready(bench, same()?).await?;
+    create_table(&first).await?;
+    write(&first, 1).await?;
+    archive(&first).await?;
+    first.shell(&lose).await?;
+    drop(first);
+
+    let second = Database::ready(bench, same()?).await?;
+    let rows = second.on_all(ROWS).await?;
+    ensure!(rows == [0, 1].map(|shard| keys(shard, 1, STEP)), "the shards have {rows:?}");
+    second.shell(&format!("{lose} $(kubectl get pvc -o name | grep -m 1 -e '-backup$')")).await?;
+
+    bench.node.kubectl().must_with_stdin(["apply", "-f", "-"], &same()?.text).await?;
+    patiently(|| async {
+        let said = second.shell("kubectl get multishards -o jsonpath='{..conditions[*].message}'").await?;
+        ensure!(said.contains("has data. Bring the backups back"), "{said}");
+        Ok(())
+    })
+    .await?;
+    let sets = second.shell(&format!("kubectl get statefulsets -l {} -o name", labels::POOL)).await?;
+    ensure!(sets.lines().count() <= 1, "the shard without backups has started: {sets}");
+    drop(second);
+    delete_namespace(&bench.node, NAMESPACE).await
+}
+
+async fn create_table(database: &Database<'_>) -> anyhow::Result<()> {
     database.start_client(&[], None).await?;
     let table =
         "create table if not exists orders (id int primary key check (multigres_shard.owns(id::text)))";
-    database.on_all(table).await?;
+    database.on_all(table).await.map(drop)
+}
+
+/// Writes four steps of rows, and waits until they are archived. Returns a time between the last two.
+async fn write_steps(database: &Database<'_>) -> anyhow::Result<Timestamp> {
+    create_table(database).await?;
     write(database, 1).await?;
     for range in RANGES {
         // The command succeeds once another instance leads, and refuses while the shard is not ready.
@@ -86,12 +137,17 @@ async fn write_steps(database: &Database<'_>) -> anyhow::Result<Timestamp> {
     write(database, 3).await?;
     let moment = Timestamp::now();
     write(database, 4).await?;
+    archive(database).await?;
+    Ok(moment)
+}
 
+/// Waits until all rows are archived.
+async fn archive(database: &Database<'_>) -> anyhow::Result<()> {
     let segments = database.on_all("select pg_walfile_name(pg_switch_wal())").await?;
     patiently(|| async {
         let archived = database.on_all("select last_archived_wal from pg_stat_archiver").await?;
         let is_archived = archived.iter().zip(&segments).all(|(archived, segment)| archived >= segment);
-        is_archived.then_some(moment).context("the WAL is not archived")
+        is_archived.then_some(()).context("the WAL is not archived")
     })
     .await
 }
