@@ -19,7 +19,7 @@ mod report;
 mod shards;
 mod world;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
@@ -299,9 +299,18 @@ async fn remaining_writes(worlds: &[World], operator: &Operator) -> Vec<AuditEnt
 /// Deleted volumes and passwords, by namespace, if no spec has ever allowed their deletion.
 fn deleted_data(worlds: &[World], entries: &[AuditEntry]) -> BTreeMap<String, Vec<String>> {
     let mut deleted: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for entry in entries.iter().filter(|entry| entry.verb.starts_with("delete") && entry.code < 300) {
+    let mut bound = BTreeSet::new();
+    for entry in entries.iter().filter(|entry| entry.is_write() && entry.code < 300) {
+        let claim = (&entry.namespace, &entry.name);
+        if entry.resource == "persistentvolumeclaims" && entry.user.ends_with(":persistent-volume-binder") {
+            bound.insert(claim);
+        }
+        if !entry.verb.starts_with("delete") {
+            continue;
+        }
         let holds_data = match entry.resource.as_str() {
-            "persistentvolumeclaims" => true,
+            // The operator replaces a claim that was never bound, if the spec asks for other access modes.
+            "persistentvolumeclaims" => entry.name.is_empty() || bound.contains(&claim),
             // Connection Secrets are derived from the password.
             "secrets" => !entry.name.ends_with("-connection") && !is_regenerated(&entry.name),
             _ => false,
@@ -313,5 +322,6 @@ fn deleted_data(worlds: &[World], entries: &[AuditEntry]) -> BTreeMap<String, Ve
             deleted.entry(entry.namespace.clone()).or_default().push(what);
         }
     }
+    assert!(!bound.is_empty(), "the audit log shows no claim that was bound");
     deleted
 }

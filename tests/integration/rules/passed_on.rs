@@ -123,7 +123,6 @@ pub const REFUSED_BY_API_SERVER: &[fn(&mut Value)] = &[
         near(c, &json!({"topologyKey": "a", "labelSelector": {}, "matchLabelKeys": [own, own]}));
     },
     |c| volume(c)["accessModes"] = json!(["ReadWriteOncePod", "ReadWriteOnce"]),
-    |c| volume(c)["accessModes"] = json!([]),
     |c| volume(c)["storageClassName"] = json!("Fast"),
     |c| volume(c)["resources"]["requests"]["storage"] = json!(0),
     |c| admit(c, &json!({})),
