@@ -8,7 +8,7 @@ use super::elections::faults::Trial;
 use super::elections::faults::Voter::{First, Primary};
 use super::failover::primary;
 use crate::bench::{Bench, delete_namespace, two_cells};
-use crate::cluster::{Cluster, Seen};
+use crate::cluster::{Cluster, Seen, patiently};
 
 pub const NAMESPACE: &str = "administered";
 
@@ -73,20 +73,12 @@ pub async fn a_dropped_database_gets_its_consensus_back(bench: &mut Bench) -> an
         let back = cluster.until("the tables are back", is_back).await?;
         let uids = |seen: &Seen| seen.pods.iter().map(|pod| pod.metadata.uid.clone()).collect::<Vec<_>>();
         ensure!(uids(&back) == uids(&seen), "a pod was replaced");
-        // The rows of its client are gone.
-        let kubectl = bench.node.kubectl();
+        // The rows of its client are gone. An election that has waited for the tables may move the primary now.
+        cluster.journal.retire();
+        let empty =
+            || async { cluster.local_sql(&primary(&cluster).await?, "drop table if exists journal").await };
+        patiently(empty).await?;
         drop(cluster);
-        let empty = [
-            "psql",
-            "-h",
-            "/data/pg_sockets",
-            "-U",
-            "postgres",
-            "users_db",
-            "-c",
-            "drop table if exists journal",
-        ];
-        kubectl.must([&["-n", NAMESPACE, "exec", &pod, "-c", "pgctld", "--"][..], &empty].concat()).await?;
         cluster = Cluster::applied(&bench.node, &bench.report, manifest()).await?;
         let trial = Trial::of(&cluster, &bench.node, &format!("a failover after {step}")).await?;
         trial.end_after(&[Writes, Down(Primary), Writes]).await?;

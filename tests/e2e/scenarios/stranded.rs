@@ -83,10 +83,14 @@ pub async fn a_stranded_standby_follows_again(bench: &mut Bench) -> anyhow::Resu
     let standby = cluster.see().await?.standby().context("there is a standby")?;
     let rule = Consensus::ask(cluster).await?.number;
     let episode = Episode::begin(cluster, "a standby stranded by an unfinished election");
+    // An earlier scenario may have left such an Event.
+    let events =
+        ["get", "events", "--field-selector", FREED, "-o", "jsonpath={.items[*].metadata.resourceVersion}"];
+    let earlier = cluster.kubectl(&events).await?;
+    let is_earlier = |version: &str| earlier.split_whitespace().any(|known| known == version);
     recruit(node, &cluster.report, &cluster.manifest, &standby, rule).await?;
-    let events = ["get", "events", "--field-selector", FREED, "-o", "name"];
     let freed = async {
-        while cluster.kubectl(&events).await?.is_empty() {
+        while cluster.kubectl(&events).await?.split_whitespace().all(is_earlier) {
             sleep(INTERVAL).await;
         }
         anyhow::Ok(())
