@@ -157,7 +157,7 @@ async fn pods_have_dns_names_and_volumes() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-#[ignore = "builds a program that no other test needs"]
+#[ignore = "builds a program that few other tests need"]
 async fn network_policies_are_enforced_once_enabled() -> anyhow::Result<()> {
     if !node::is_wanted() {
         return Ok(());
