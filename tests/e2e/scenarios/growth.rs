@@ -68,6 +68,10 @@ pub async fn volumes_grow_before_they_fill(bench: &mut Bench) -> anyhow::Result<
         let began = Instant::now();
         while began.elapsed() < FULL {
             sleep(Duration::from_secs(5)).await;
+            // A restartpoint may remove WAL.
+            for pod in &pods {
+                drop(cluster.exec(pod, &["sh", "-c", "cat /dev/zero >>/data/filler"]).await);
+            }
             ensure!(untouched(&before, &cluster.see().await?, false).is_empty(), "a pod was replaced");
         }
         ensure!(is_named(&cluster.see().await?), "the status no longer names the volumes");
