@@ -17,7 +17,7 @@ use crate::bench::{Bench, delete_namespace};
 use crate::cluster::{Cluster, Manifest, create_namespace};
 use crate::soak;
 
-/// Time for which a cluster settles, and then for which it is measured. The watchdog and autovacuum run once in it.
+/// Time for which a cluster is measured, after it has settled for half as long. The watchdog and autovacuum run once in it.
 const IDLE: Duration = Duration::from_mins(1);
 /// Prints the milliseconds of CPU time of the processes of container `$0`, with those of their ended children.
 const USED: &str = r#"grep -ls "${0#*://}" /proc/[0-9]*/cgroup | sed 's/cgroup$/stat/' | xargs cat 2>/dev/null |
@@ -53,7 +53,7 @@ async fn measure(bench: &Bench, manifest: Manifest) -> anyhow::Result<BTreeMap<S
     let cluster = Cluster::applied_directly(&bench.node, &bench.report, manifest).await?;
     let mut figures = BTreeMap::from([("seconds until Ready".to_owned(), began.elapsed().as_secs_f64())]);
     cluster.journal.retire();
-    sleep(IDLE).await;
+    sleep(IDLE / 2).await;
     let mut first = Vec::new();
     for pod in cluster.api::<Pod>().list(&ListParams::default()).await? {
         let status = pod.status.unwrap_or_default();

@@ -373,7 +373,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(certificates::a_pair_outlives_its_certificate, "The certificate of two instances expires")
         .on(NodeOptions::default),
     soak!(idle_cost::idle_clusters_are_compared, "The start and the CPU time of idle clusters")
-        .on(nodes::with_default_images),
+        .on(nodes::workers),
     scenario!(nodes::the_node_of_the_primary_dies, "A node dies, and all are drained").on(nodes::workers),
     scenario!(nodes::the_pause_is_measured, "The pause after a node's death").on(nodes::workers),
     soak!(nodes::three_cells_survive_each_fault, "Nodes fail under the manifest for production")

@@ -18,7 +18,7 @@ use rand::{Rng, SeedableRng};
 use testbed::NodeFault;
 
 pub use assigned_ids::assigned_user_ids_work;
-pub use layouts::{long_form, short_form, with_default_images, with_official_image, workers};
+pub use layouts::{long_form, short_form, with_official_image, workers};
 pub use pause::the_pause_is_measured;
 pub use quick_start::the_quick_start_survives_each_node;
 pub use warned::{

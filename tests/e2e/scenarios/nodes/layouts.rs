@@ -54,11 +54,6 @@ pub fn workers() -> NodeOptions {
     NodeOptions { images, workers, labels: Vec::new(), ..NodeOptions::default() }
 }
 
-/// One node with those images.
-pub fn with_default_images() -> NodeOptions {
-    NodeOptions { images: workers().images, ..NodeOptions::default() }
-}
-
 /// The workers, with the image of PostgreSQL that `docs/production.md` names.
 pub fn with_official_image() -> NodeOptions {
     let mut options = workers();
