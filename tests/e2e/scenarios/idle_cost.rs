@@ -2,13 +2,13 @@
 //! revision, and with the short form.
 
 use std::collections::BTreeMap;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::ListParams;
 use multigres_crds::revision::{NEWEST, REVISION_7};
+use tokio::process::Command;
 use tokio::time::sleep;
 
 use super::nodes::{long_form, short_form};
@@ -62,12 +62,12 @@ async fn measure(bench: &Bench, manifest: Manifest) -> anyhow::Result<BTreeMap<S
         containers.retain(|container| container.state.as_ref().is_some_and(|state| state.running.is_some()));
         for container in containers {
             let id = container.container_id.context("a running container has an id")?;
-            first.push((used(bench, &id).await?, Instant::now(), container.name, id));
+            first.push((used(&id).await?, Instant::now(), container.name, id));
         }
     }
     sleep(IDLE).await;
     for (before, began, name, id) in first {
-        let rate = (used(bench, &id).await? - before) / began.elapsed().as_secs_f64();
+        let rate = (used(&id).await? - before) / began.elapsed().as_secs_f64();
         for key in [name, "all containers".to_owned()] {
             *figures.entry(key).or_default() += rate;
         }
@@ -75,10 +75,10 @@ async fn measure(bench: &Bench, manifest: Manifest) -> anyhow::Result<BTreeMap<S
     Ok(figures)
 }
 
-async fn used(bench: &Bench, container: &str) -> anyhow::Result<f64> {
-    let mut shell = Command::new("sh");
-    shell.args(["-c", USED, container]);
-    let milliseconds: f64 = bench.node.exec(&shell).await?.trim().parse()?;
+/// This runs outside of the nodes, because none of them sees the processes of another.
+async fn used(container: &str) -> anyhow::Result<f64> {
+    let output = Command::new("sh").args(["-c", USED, container]).output().await?;
+    let milliseconds: f64 = String::from_utf8(output.stdout)?.trim().parse()?;
     ensure!(milliseconds >= 0.0, "container {container} has ended");
     Ok(milliseconds)
 }
