@@ -56,7 +56,7 @@ impl Attempt {
         Self { job, claim, run, volume }
     }
 
-    /// What the objects tell about the request with this digest.
+    /// The state of the Job and its volume. They are current if they have the digest `request`.
     pub fn situation(&self, request: &str) -> RestoreSituation {
         let is_current = |object: &Observed| object.has_label(REQUEST, request);
         let run = |job: &Observed| (job.job.as_deref().copied().unwrap_or_default(), is_current(job));
