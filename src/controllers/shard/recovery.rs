@@ -81,10 +81,8 @@ async fn of_own(
     wanted: &mut Wanted,
 ) -> ControlFlow<RestoreReport, Option<ConditionState>> {
     let (name, now) = (shard.spec.names().recovery(), cx.clock.now().0);
-    let attempt = Attempt::observe(shard, cx, &name);
     if reason(shard) == Some(Reason::Restored) {
-        let is_log_old = RestoreSituation { is_restored: true, ..attempt.situation("") }.is_log_old(now);
-        wanted.kept.extend((!is_log_old).then_some(attempt.job));
+        wanted.kept.extend(Attempt::observe(shard, cx, &name).into_log(now));
         return Break(RestoreReport { recovered: recorded(shard), ..RestoreReport::default() });
     }
     let is_asked = shard.spec.backup.if_exists == Some(IfExists::Restore);
@@ -97,6 +95,7 @@ async fn of_own(
     }
     let objects = recovery(&restore::with_sizes(shard, sizes), &cx.environment);
     let request = objects.first().and_then(|first| first.label(REQUEST)).unwrap_or_default();
+    let attempt = Attempt::observe(shard, cx, &name);
     let situation = RestoreSituation { has_source: true, ..attempt.situation(request) };
     let step = situation.step();
     if matches!(step, RestoreStep::Create | RestoreStep::Await) {

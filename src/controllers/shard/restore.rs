@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::mem;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use k8s_openapi::jiff::Timestamp;
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
@@ -65,6 +66,13 @@ impl Attempt {
             has_former_volume: self.volume.as_ref().is_some_and(|it| it.deleting || !is_current(it)),
             ..RestoreSituation::default()
         }
+    }
+
+    /// The Job of a restore that has succeeded, for as long as its log is kept.
+    pub fn into_log(self, now: Timestamp) -> Option<ObjectKey> {
+        let job = self.run.and_then(|job| Some((*job.job?, true)));
+        let situation = RestoreSituation { is_restored: true, job, ..RestoreSituation::default() };
+        (!situation.is_log_old(now)).then_some(self.job)
     }
 
     /// Those of its objects that must be created.

@@ -5,8 +5,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::ResourceExt;
+use kube::api::ListParams;
 use kube::runtime::wait::await_condition;
 use multigres_crds::labels;
 use multigres_crds::v1alpha1::{DrillResult, MultiShard};
@@ -207,14 +208,19 @@ pub async fn backups_move_to_a_server_and_another_class(bench: &mut Bench) -> an
     depends_on_its_key(&bench.node, &cluster).await
 }
 
+/// The pod that serves the backup volume.
+pub async fn server(cluster: &Cluster) -> anyhow::Result<Pod> {
+    let selector = format!("{}={}", labels::COMPONENT, labels::REPOSITORY_COMPONENT);
+    let pods = cluster.api::<Pod>().list(&ListParams::default().labels(&selector)).await?;
+    pods.into_iter().next().context("no pod serves the backups")
+}
+
 /// The files of a served volume are encrypted, and the status names a key that was changed.
 async fn depends_on_its_key(node: &Node, cluster: &Cluster) -> anyhow::Result<()> {
     const BEGINNINGS: &str =
         "find /backups -type f -size +0 -exec sh -c 'head -c 8 $0; echo' {} ';' | sort -u";
-    let server = cluster.kubectl(&["get", "pods", "-l", labels::REPOSITORY, "-o", "name"]).await?;
-    let server =
-        server.lines().find(|pod| pod.contains("-repository")).context("no pod serves the backups")?;
-    let beginnings = cluster.kubectl(&["exec", server, "--", "sh", "-c", BEGINNINGS]).await?;
+    let server = server(cluster).await?.name_any();
+    let beginnings = cluster.kubectl(&["exec", &server, "--", "sh", "-c", BEGINNINGS]).await?;
     ensure!(beginnings.trim() == "Salted__", "not all files are encrypted: {beginnings}");
 
     write_key(node, cluster.manifest.namespace, "another key").await?;

@@ -6,7 +6,7 @@ pub(crate) mod server;
 
 use std::collections::BTreeSet;
 
-use multigres_crds::resolve::backup_location;
+use multigres_crds::resolve::{backup_location, is_single};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{Backup, DurabilityPolicy, S3Backup, Truth};
 
@@ -74,9 +74,14 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let (is, was) = (policy(new.durability_policy), policy(before.durability_policy));
         let written = spec.field("durabilityPolicy");
         if is != was && old.knows(&written) {
-            let message = format!(
-                "cannot be changed from {was} to {is}: Multigres reads it only when a shard is bootstrapped; set it back to {was}, and restore the database to a new one"
-            );
+            // In the short form, `instances` stands for the policy of a single instance.
+            let message = if is_single(new) || is_single(before) {
+                "cannot be changed between one instance (AT_LEAST_1) and several: Multigres reads the policy only when a shard is bootstrapped; set it back, and restore the database to a new one".to_owned()
+            } else {
+                format!(
+                    "cannot be changed from {was} to {is}: Multigres reads it only when a shard is bootstrapped; set it back to {was}, and restore the database to a new one"
+                )
+            };
             report.error(&written, Reason::Forbidden, is, message);
         }
         let own = [new, before].iter().any(|spec| spec.backup.as_ref().is_some_and(Backup::has_location));

@@ -108,6 +108,16 @@ mod tests {
     }
 
     #[test]
+    fn the_remedy_for_a_changed_policy_also_fits_the_short_form() {
+        let instances = |count: i32| [edit(SHORT, "/spec", json!({"instances": count, "storage": "1Gi"}))];
+        let one_cell = [edit(FULL, "", json!(null)), edit("/spec", "/cells/templates/1", json!(null))];
+        for (old, new) in [(1, 3), (3, 1)] {
+            let said = refusals("U11", &[&one_cell[..], &instances(old)].concat(), &instances(new));
+            assert!(said.contains("one instance") && said.contains("set it back, "), "{said}");
+        }
+    }
+
+    #[test]
     fn the_warnings_are_about_the_instance_and_not_about_elections() {
         let alone = |orchestrators: i32| {
             let others = vec![

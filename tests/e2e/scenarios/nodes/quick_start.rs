@@ -3,9 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
-use kube::api::ListParams;
 use testbed::NodeFault;
 
 use super::faults::{Fault, make_primary, worker_of, worker_of_primary};
@@ -14,6 +12,7 @@ use crate::bench::Bench;
 use crate::cluster::{Cluster, Manifest};
 use crate::scenarios::backups::backed_up;
 use crate::scenarios::failover::primary;
+use crate::scenarios::repository::server;
 use crate::scenarios::restore::archive;
 
 /// Prints a checksum and the number of the rows that the clients have written.
@@ -23,10 +22,7 @@ const ROWS: &str = r#"rows=$(PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE") pg_dump
 /// The first worker that dies has both the primary and the repository.
 pub async fn the_quick_start_survives_each_node(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, clients) = layouts::quick_start(bench).await?;
-    let servers = ListParams::default().labels("multigres.com/component=repository");
-    let server =
-        cluster.api::<Pod>().list(&servers).await?.items.pop().context("no pod serves the backups")?;
-    let (first, seen) = (worker_of(&bench.node, &server)?, cluster.ready().await?);
+    let (first, seen) = (worker_of(&bench.node, &server(&cluster).await?)?, cluster.ready().await?);
     let neighbor = seen.pods.iter().find(|pod| worker_of(&bench.node, pod).is_ok_and(|own| own == first));
     make_primary(&cluster, &neighbor.context("no instance shares its node")?.name_any()).await?;
     clients.until_steady(&CLIENTS).await?;
