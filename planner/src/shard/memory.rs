@@ -141,7 +141,7 @@ impl ShardMemory {
             self.losses.restart_countdown();
         } else {
             self.faults.update(shard);
-            repair::update(&mut self.losses, shard, &self.steps);
+            repair::update(&mut self.losses, shard, &self.steps, &self.full);
         }
     }
 

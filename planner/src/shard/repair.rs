@@ -15,7 +15,7 @@
 //! have acknowledged a commit, so the primary has all of them. Commits that only the lost instance has were never
 //! acknowledged.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::in_place::InPlace;
@@ -95,6 +95,8 @@ struct Absence {
     rewound: Option<Moment>,
     /// True if the pooler rewinds its instance itself.
     rewinds_itself: bool,
+    /// True if its data volume is full.
+    is_full: bool,
 }
 
 impl Absence {
@@ -105,6 +107,14 @@ impl Absence {
             self.since = Moment(self.since.0 + now.since(silent));
         }
         self.silent = is_silent.then_some(now);
+    }
+
+    /// Gives an instance whose volume has room again as long to follow as after any other start.
+    fn note_space(&mut self, is_full: bool, now: Moment) {
+        if self.is_full && !is_full {
+            self.since = now;
+        }
+        self.is_full = is_full;
     }
 
     /// Stores how far the instance has replayed WAL. After a long absence, it replays the archive before it
@@ -186,8 +196,8 @@ fn not_following(shard: &ShardState) -> impl Iterator<Item = (&Pod, &PoolerState
     members.filter_map(|(pod, member)| Some((shard.living(pod)?, member)))
 }
 
-/// Remembers an observation.
-pub(super) fn update(losses: &mut Losses, shard: &ShardState, steps: &Steps) {
+/// Remembers an observation. `full` has the pods whose data volumes are full.
+pub(super) fn update(losses: &mut Losses, shard: &ShardState, steps: &Steps, full: &BTreeSet<String>) {
     let now = shard.now;
     // An instance that is missing only because the topology does not answer keeps its times.
     if shard.roles.unseen.is_empty() {
@@ -197,6 +207,7 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState, steps: &Steps) {
         let new = || Absence { begun: now, since: now, ..Absence::default() };
         let absence = losses.absences.entry(pod.uid.clone()).or_insert_with(new);
         absence.note_answer(shard.roles.is_silent(&pod.name), now);
+        absence.note_space(full.contains(&pod.name), now);
         absence.note_progress(member, now);
         absence.since = absence.since.max(steps.advanced(&pod.uid).unwrap_or_default());
         // A crash recovery would begin anew after a restart, and no other instance takes over.

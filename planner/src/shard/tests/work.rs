@@ -79,6 +79,22 @@ fn no_pod_is_ended_for_a_full_volume_unless_another_can_lead() {
 }
 
 #[test]
+fn an_instance_has_a_minute_to_start_once_its_volume_has_room() {
+    let cases: [Change; 3] = [|_| {}, ShardState::unlead, |shard| shard.member("a-0").has_taken_part = false];
+    for change in cases {
+        let mut passes = Passes::new(shard(), |shard| {
+            shard.stop("a-0");
+            change(shard);
+        });
+        let ended = (5..900).step_by(5).find(|second| {
+            passes.memory.note_full_volumes((*second < 300).then(|| "a-0".to_owned()).into_iter().collect());
+            matches!(passes.at(*second).action, Some(Action::End { .. }))
+        });
+        assert_eq!(ended, Some(360));
+    }
+}
+
+#[test]
 fn a_standby_may_catch_up_for_days() {
     let mut passes = Passes::new(shard(), |shard| shard.detach("a-0"));
     for hour in 0..72 {
