@@ -104,7 +104,8 @@ pub async fn a_start_needs_nobody(bench: &mut Bench) -> anyhow::Result<()> {
     let trial = loaded(bench, "a standby starts alone").await?;
     let before = uid(&trial, First).await?;
     trial.run(&[HangRepository, Down(First), Silence(Primary)]).await?;
-    trial.shell(First, r#"sed -i 1c1 "$PGDATA/postmaster.pid""#, "").await?;
+    // The pod may have removed the file of the killed server already.
+    trial.shell(First, r#"printf '1\n%s\n' "$PGDATA" >"$PGDATA/postmaster.pid""#, "").await?;
     trial.run(&[Up(First)]).await?;
     let is_replaced = |seen: &Seen| seen.pod(trial.pod(First)).and_then(ResourceExt::uid) != before;
     tokio::select! {
