@@ -17,7 +17,7 @@ use k8s_openapi::api::core::v1::{Container, PodSpec, PodTemplateSpec};
 use multigres_crds::revision;
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster};
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::*;
 
@@ -118,6 +118,24 @@ fn by_child(manifests: &[Manifest]) -> Vec<(String, String)> {
     let is_child = |manifest: &Manifest| manifest.resource.group == multigres_crds::GROUP;
     let groups = manifests.chunk_by(|_, next| !is_child(next));
     groups.map(|group| (group[0].resource.kind.clone(), yaml(group))).collect()
+}
+
+#[test]
+fn a_pod_at_the_backup_volume_is_neither_bound_to_a_zone_nor_avoided_by_the_instances() {
+    let mut pool = multigres_crds::resolve::shards(&sample()).next().unwrap().spec.pools.remove(0);
+    pool.pod_labels = [("app".to_owned(), "db".to_owned())].into();
+    let nodes = json!({"nodeSelector": {"disk": "ssd"}, "tolerations": [{"operator": "Exists"}]});
+    let mut apart = |affinity: Value, keeps_nodes: bool| {
+        let mut placement = nodes.clone();
+        (placement["zone"], placement["affinity"]) = (json!("a"), affinity);
+        pool.placement = serde_json::from_value(placement).unwrap();
+        let (placement, labels) = job::apart(&pool, keeps_nodes);
+        (json!(placement), labels.len())
+    };
+    assert_eq!(apart(Value::Null, true), (nodes.clone(), 1));
+    assert_eq!(apart(Value::Null, false), (json!({"tolerations": nodes["tolerations"]}), 1));
+    let (placement, labels) = apart(json!({"podAntiAffinity": {}}), true);
+    assert_eq!((&placement["affinity"], labels), (&json!({}), 0));
 }
 
 #[test]

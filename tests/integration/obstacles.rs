@@ -1,5 +1,7 @@
 //! Pods that Kubernetes does not start, and changes that must wait for them.
 
+use multigres_crds::labels::{self, Labels};
+use multigres_crds::names;
 use serde_json::{Value, json};
 
 use crate::installation::{Installation, Namespace};
@@ -99,4 +101,79 @@ async fn the_refused_pod_of_a_restore_is_reported() {
     namespace.apply(&cluster.to_string()).await.unwrap();
     let parts = ["refuses a pod of Job", "Create the ServiceAccount"];
     until_reported(&namespace, "multishard", "small-app-default-0-inf", "PodCannotStart", &parts).await;
+}
+
+/// A claim that is left of the shard of a deleted cluster. A finalizer keeps it, also after its deletion.
+async fn leave_claim(namespace: &Namespace<'_>, cluster: &str, name: &str, pool: Option<&str>) {
+    let shard = names::Shard { cluster, database: "app", table_group: "default", shard: "0-inf" };
+    let mut labels = Labels::of_shard(&shard).selector();
+    labels.extend(pool.map(|pool| (labels::POOL.to_owned(), pool.to_owned())));
+    let claim = json!({
+        "apiVersion": "v1",
+        "kind": "PersistentVolumeClaim",
+        "metadata": {"name": name, "labels": labels, "finalizers": ["example.com/held"]},
+        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
+    });
+    namespace.apply(&claim.to_string()).await.unwrap();
+}
+
+async fn release_claim(namespace: &Namespace<'_>, name: &str) {
+    namespace
+        .must(&["patch", "pvc", name, "--type=merge", "-p", r#"{"metadata":{"finalizers":null}}"#])
+        .await;
+}
+
+#[tokio::test]
+async fn a_restore_does_not_guess_among_the_backup_volumes_of_a_deleted_source() {
+    let namespace = Installation::shared().await.namespace("restore-moved").await;
+    let (first, moved) = ("former-app-default-0-inf-backup", "former-app-default-0-inf-fast-backup");
+    for name in [first, moved] {
+        leave_claim(&namespace, "former", name, None).await;
+    }
+    let mut cluster: Value = serde_saphyr::from_str(SMALL).unwrap();
+    let mut restoring = |from: Value| {
+        cluster["spec"]["databases"]["templates"][0]["spec"]["restoreFrom"] = from;
+        cluster.to_string()
+    };
+    let mut from = json!({"cluster": "former", "database": "app"});
+    namespace.apply(&restoring(from.clone())).await.unwrap();
+    let parts = ["exactly one volume", "restoreFrom.repository"];
+    until_reported(&namespace, "multishard", "small-app-default-0-inf", "RestoreFailed", &parts).await;
+    let job = "small-app-default-0-inf-restore";
+    assert_eq!(namespace.get("job", job).await, None);
+
+    from["repository"] = json!({"claim": {"name": moved}});
+    namespace.apply(&restoring(from)).await.unwrap();
+    namespace.until("job", job, "reads the named volume", |job| job.to_string().contains(moved)).await;
+    for name in [first, moved] {
+        release_claim(&namespace, name).await;
+    }
+}
+
+#[tokio::test]
+async fn a_database_looks_for_its_backups_once_its_former_volumes_are_gone() {
+    let namespace = Installation::shared().await.namespace("recovery-waits").await;
+    let claim = "data-small-app-default-0-inf-a-primary-pg-0";
+    leave_claim(&namespace, "small", claim, Some("a-primary")).await;
+    namespace.must(&["delete", "pvc", claim, "--wait=false"]).await;
+    // Without its password, the shard would wait for another reason.
+    namespace
+        .must(&["create", "secret", "generic", "small-app-password", "--from-literal=password=kept"])
+        .await;
+    let mut cluster: Value = serde_saphyr::from_str(SMALL).unwrap();
+    cluster["spec"]["backup"] =
+        json!({"ifExists": "Restore", "s3": {"bucket": "own", "region": "eu-west-1"}});
+    namespace.apply(&cluster.to_string()).await.unwrap();
+    until_reported(
+        &namespace,
+        "multishard",
+        "small-app-default-0-inf",
+        "Restoring",
+        &["still being deleted"],
+    )
+    .await;
+    assert_eq!(namespace.must(&["get", "statefulsets,jobs", "-l", labels::SHARD, "-o", "name"]).await, "");
+
+    release_claim(&namespace, claim).await;
+    namespace.until("job", "small-app-default-0-inf-recover", "is created", |_| true).await;
 }
