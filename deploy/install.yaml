@@ -15168,6 +15168,7 @@ rules:
   - create
   - update
   - patch
+  - delete
 - apiGroups:
   - apps
   resources:

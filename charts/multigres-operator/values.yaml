@@ -39,7 +39,7 @@ crds:
 rbac:
   # Add permissions for Multigres clusters to the Kubernetes roles view, edit and admin.
   aggregateClusterRoles: true
-  # Add the verb delete for Secrets, Deployments and MultiAdmins. API servers with OwnerReferencesPermissionEnforcement,
+  # Add the verb delete for Secrets and MultiAdmins. API servers with OwnerReferencesPermissionEnforcement,
   # as on OpenShift, demand it before the operator may change their owner.
   changeOwners: false
 

@@ -152,8 +152,8 @@ fn granted_in_namespaces(installation: &Installation) -> Vec<Value> {
 
 /// Rules for changing an object's owner, which needs the permission to delete it where
 /// OwnerReferencesPermissionEnforcement is on. The operator never deletes these kinds.
-fn owner_rules() -> [Value; 3] {
-    [("", "secrets"), ("apps", "deployments"), (GROUP, &ChildKind::MultiAdmin.plural())]
+fn owner_rules() -> [Value; 2] {
+    [("", "secrets"), (GROUP, &ChildKind::MultiAdmin.plural())]
         .map(|(group, kind)| rule(group, &[kind], &["delete"]))
 }
 
@@ -174,7 +174,8 @@ fn namespaced_rules() -> Vec<Value> {
         rule(GROUP, &subresource("status"), &["patch"]),
         // Needed to set owner references with `blockOwnerDeletion`, if OwnerReferencesPermissionEnforcement is on.
         rule(GROUP, &subresource("finalizers"), &["update"]),
-        rule("apps", &["deployments"], KEEP),
+        // The server of a repository is deleted when the backups move away.
+        rule("apps", &["deployments"], KEEP_AND_PRUNE),
         rule("apps", &["statefulsets"], KEEP_AND_PRUNE),
         rule("", &["services", "configmaps"], KEEP_AND_PRUNE),
         // Delete the claim of a lost instance, if the user allows it (`replaceLostInstances`), and the temporary

@@ -187,6 +187,14 @@ fn the_operator_has_minimal_permissions() {
 }
 
 #[test]
+fn the_operator_may_delete_each_kind_that_it_prunes() {
+    let rules = find::<ClusterRole>(&manifests(&args()), "ClusterRole").rules.unwrap();
+    for kind in crate::controllers::workload_kinds() {
+        assert!(verbs(&rules, &kind.group, &kind.plural).contains(&"delete"), "{}", kind.plural);
+    }
+}
+
+#[test]
 fn manifests_are_printed_as_yaml() {
     let mut yaml = Vec::new();
     args().run(&mut yaml).unwrap();
