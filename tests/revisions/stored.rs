@@ -17,11 +17,12 @@ use walkdir::WalkDir;
 
 use super::{Recorded, digests, file, lines};
 
-const SAMPLES: [&str; 5] = [
+const SAMPLES: [&str; 6] = [
     include_str!("../samples/every-field.yaml"),
     include_str!("../samples/further-databases.yaml"),
     include_str!("../samples/other-spellings.yaml"),
     include_str!("../samples/proposal-cluster.yaml"),
+    include_str!("../samples/short.yaml"),
     include_str!("../e2e/single.yaml"),
 ];
 
@@ -35,7 +36,9 @@ fn manifests() -> Vec<Value> {
             ("database", "/spec/databases/templates/0/spec"),
             ("pool", "/spec/databases/templates/0/spec/pools/0/primary"),
         ] {
-            json_patch::merge(cluster.pointer_mut(place).unwrap(), variant.get(part).unwrap_or(&json!({})));
+            if let Some(changes) = variant.get(part) {
+                json_patch::merge(cluster.pointer_mut(place).unwrap(), changes);
+            }
         }
         cluster
     });
