@@ -9,7 +9,9 @@
 //!   the names.
 //!
 //! Most of the time of a large review goes into tokenizing it and into creating and freeing its types, so another
-//! JSON reader would not be faster. The schema check saves a walk of `jsonschema` through each new object.
+//! JSON reader would not be faster. The schema check saves a copy of each checked object as a `serde_json::Value`, and
+//! a walk of `jsonschema` through it. `docs/performance.md` has the gain of the schema check and of the check of
+//! names. Each stays only while it saves at least a tenth of a review.
 //!
 //! To remove the tokenizer, let `Json` wrap a `serde_json::Value` or `RawValue` with the same methods, and drop
 //! simd-json. To remove the schema check, let `Schema::read` deserialize if `Schema::violations` finds nothing. A
