@@ -9,7 +9,7 @@ use multigres_planner::roles::PoolerId;
 
 use super::observe::{leader_of, observe_poolers};
 use super::sql::{self, END_DIRECT_SESSIONS};
-use super::{Access, Client, Error};
+use super::{Access, Client, Error, Finding};
 use crate::times::BOUND;
 
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
@@ -34,6 +34,11 @@ pub trait Sql: Send + Sync {
         pooler: &PoolerId,
         statements: String,
     ) -> Result<Option<String>, Error>;
+
+    /// Inspects an instance. None if it does not answer.
+    async fn inspect(&self, global: &Access, shard: &MultiShardSpec, pooler: &PoolerId) -> Option<Finding> {
+        global.inspect(shard, pooler).await
+    }
 }
 
 #[async_trait]

@@ -169,8 +169,9 @@ impl Inspector<'_> {
         let Self { shard, cx, roles, global } = self;
         let members: Vec<_> =
             roles.members.iter().filter(|(pod, member)| !(member.stopped || roles.is_silent(pod))).collect();
-        let findings =
-            join_all(members.iter().map(|(_, member)| global.inspect(&shard.spec, &member.id))).await;
+        let asked =
+            members.iter().map(|(_, member)| cx.topology.sql.inspect(global, &shard.spec, &member.id));
+        let findings = join_all(asked).await;
         let known = roles.term.map(|term| (term, roles.subterm));
         let (mut is_dropped, mut has_news, mut answers) = (false, false, Vec::new());
         for ((pod, member), finding) in members.into_iter().zip(findings) {

@@ -19,7 +19,8 @@ use super::repairs::create_instances;
 use super::server::Server;
 use super::{cluster, dependencies, run_engine};
 use crate::topology::{
-    Access, Consensus, DirectClients, ElectionOrder, Error, Mode, PoolerId, Poolers, Role, Roles, Sql,
+    Access, Consensus, DirectClients, ElectionOrder, Error, Finding, Mode, PoolerId, Poolers, Role, Roles,
+    Sql,
 };
 
 /// Time for several passes.
@@ -43,6 +44,8 @@ struct State {
     notice: &'static str,
     /// The verifier of the superuser's password.
     verifier: String,
+    /// The result of each inspection.
+    finding: Option<Finding>,
 }
 
 impl State {
@@ -128,6 +131,10 @@ impl Sql for Instances {
         }
         let discarded = if is_last { state.notice } else { "" };
         Ok(Some(json!({"discarded": discarded, "has_role": true, "uses_role": true}).to_string()))
+    }
+
+    async fn inspect(&self, _: &Access, _: &MultiShardSpec, _: &PoolerId) -> Option<Finding> {
+        self.state.lock().finding.clone()
     }
 }
 
@@ -247,4 +254,32 @@ async fn a_new_password_changes_the_pods_only_before_revision_7() {
         };
         run(&server, &instances, steps).await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pool_shrinks_only_once_the_consensus_is_back() {
+    let (server, instances, spec) = create_shard(REVISION_7);
+    instances.state.lock().finding = Some(Finding::NoDatabase);
+    let set = spec.names().pool(&spec.pools[0].name);
+    let progress = || {
+        let replicas = server.get("statefulsets", "shop", &set).unwrap()["spec"]["replicas"].as_i64();
+        (replicas, server.notes("ScaledDown").len())
+    };
+    let steps = async {
+        let mut shard = server.get("multishards", "shop", &spec.names().name()).unwrap();
+        assert!(shard["status"].to_string().contains("ConsensusLost"), "{shard}");
+        shard["spec"]["pools"][0]["replicas"] = 2.into();
+        server.create("multishards", shard);
+        sleep(SETTLING).await;
+        assert_eq!(progress(), (Some(3), 0));
+        let healthy = json!({
+            "stored": {}, "kept_standbys": "", "includes_kept": true, "is_archiving": true, "is_primary": false,
+            "is_paused": false, "is_open": true, "position": 0, "logical_slots": [], "failover_slots": [],
+            "left_slots": [], "has_tables": true,
+        });
+        instances.state.lock().finding = Some(Finding::Answer(serde_json::from_value(healthy).unwrap()));
+        sleep(SETTLING).await;
+        assert_eq!(progress(), (Some(2), 1));
+    };
+    run(&server, &instances, steps).await;
 }
