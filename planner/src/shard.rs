@@ -1,19 +1,21 @@
-//! The arbiter of a shard: [`decide`] gets one [`ShardState`] and one [`ShardMemory`], and returns at most one
-//! [`Action`].
+//! The arbiter of a shard: [`decide_with`] gets a [`ShardState`], further [`Facts`] and a [`ShardMemory`], and returns a
+//! [`Plan`] with at most one [`Action`].
 //!
-//! `election`, `recover`, `handover`, `repoint_standby`, `cohort`, `repair`, `password`, `rollout` and `backup` only propose actions. Each
+//! `election`, `depose`, `handover`, `repoint_standby`, `cohort`, `repair`, `password`, `rollout` and `backup` only propose actions. Each
 //! asks [`may_go`] before it proposes to disrupt an instance.
 
 mod action;
 mod backup;
 mod cohort;
 mod decide;
+mod depose;
 mod election;
+mod facts;
 mod handover;
+mod hold;
 mod in_place;
 mod memory;
 mod password;
-mod recover;
 mod rejoin;
 mod repair;
 mod repoint_standby;
@@ -30,8 +32,10 @@ mod work;
 pub use action::{Action, Cause, Outcome};
 pub use backup::{Activity, BackupRequest, BackupStep, BackupTask, Backups, ROLLOUT_TIMEOUT, SILENCE};
 pub use cohort::Departure;
-pub use decide::{Decision, decide};
+pub use decide::{Decision, Plan, decide, decide_with};
+pub use facts::Facts;
 pub use handover::{Answer, Handovers};
+pub use hold::{Hold, MissingSlots};
 pub use memory::ShardMemory;
 pub use routes::{PrimaryRoute, ReadRoutes};
 pub use safety::{Purpose, may_go};

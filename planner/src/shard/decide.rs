@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{
-    Action, Activity, Answer, BackupWait, Departure, ShardMemory, ShardState, Wait, backup, cohort, election,
-    handover, password, recover, repair, repoint_standby, rollout,
+    Action, Activity, Answer, BackupWait, Departure, Facts, Hold, MissingSlots, ShardMemory, ShardState,
+    Wait, backup, cohort, depose, election, handover, hold, password, repair, repoint_standby, rollout,
 };
 use crate::roles::Roles;
 
@@ -39,10 +39,39 @@ pub struct Decision {
     pub without_primary: Duration,
 }
 
-/// Decides what happens to a shard now. Pods that the operator has just ended are marked as terminating in `shard`.
+/// The result of [`decide_with`]. New results go here, because [`Decision`] is released and cannot grow.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Plan {
+    /// The action, and the reasons why others wait.
+    pub decision: Decision,
+    /// Reason why the decision has no action, although one is due.
+    pub hold: Option<Hold>,
+    /// The slots that the action leaves behind, because it has waited long enough for their copies.
+    pub lost_slots: Option<MissingSlots>,
+}
+
+/// Like [`decide_with`], for a shard about which no further facts are known.
 pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
+    decide_with(shard, &Facts::default(), memory).decision
+}
+
+/// Decides what happens to a shard now. Pods that the operator has just ended are marked as terminating in `shard`.
+pub fn decide_with(shard: &mut ShardState, facts: &Facts, memory: &mut ShardMemory) -> Plan {
     memory.update(shard);
-    let shard = &*shard;
+    let mut decision = choose(shard, facts, memory);
+    let hold = hold::of(decision.action.as_ref(), facts, &mut memory.awaits_slots, shard.now);
+    decision.action.take_if(|_| hold.is_some());
+    // The results below follow from the action, so they come after the last word on it.
+    if let Some(Action::Shrink { pool, replicas, .. }) = &decision.action {
+        decision.replicas.insert(pool.clone(), *replicas);
+    }
+    let lost_slots = decision.action.as_ref().and_then(|action| MissingSlots::after(action, facts));
+    Plan { decision, hold, lost_slots }
+}
+
+/// Chooses among the proposals, and says why the others wait.
+fn choose(shard: &ShardState, facts: &Facts, memory: &mut ShardMemory) -> Decision {
     let pools = shard.pools.iter();
     let mut decision = Decision {
         replicas: pools.map(|pool| (pool.name.clone(), memory.replicas(shard, pool))).collect(),
@@ -79,8 +108,8 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
         [
             election::propose(shard, memory),
             repair::of_deadlocked(shard, memory),
-            recover::of_half_promoted(shard, memory),
-            recover::propose(shard, memory),
+            depose::of_half_promoted(shard, memory),
+            depose::propose(shard, memory),
             handover::of_refusing(shard, memory),
             handover::of_terminating(shard, memory),
             cohort::propose(shard, memory),
@@ -92,7 +121,7 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
             rollout.clone().and_then(Result::ok),
             switchover.flatten(),
             backup.clone().and_then(Result::ok),
-            handover::to_preferred(shard, memory),
+            handover::to_preferred(shard, facts, memory),
         ],
     );
 
@@ -106,8 +135,5 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
         Some(Ok(backup)) => (decision.action != Some(backup)).then_some(BackupWait::Step),
         wait => wait.and_then(Result::err),
     };
-    if let Some(Action::Shrink { pool, replicas, .. }) = &decision.action {
-        decision.replicas.insert(pool.clone(), *replicas);
-    }
     decision
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::mem;
 use std::time::Duration;
 
+use super::depose::Faults;
 use super::election::Interregnum;
 use super::handover::Tenure;
-use super::recover::Faults;
 use super::repair::{self, Losses};
 use super::repoint_standby::Told;
 use super::steady_status::Proven;
@@ -32,6 +32,8 @@ pub struct ShardMemory {
     cohort_changed: Option<Moment>,
     /// The pods whose data volumes are full. A new pod would not help them.
     pub(super) full: BTreeSet<String>,
+    /// Moment since which a handover has waited for copies of slots.
+    pub(super) awaits_slots: Option<Moment>,
     pub(super) faults: Faults,
     pub(super) interregnum: Interregnum,
     pub(super) losses: Losses,

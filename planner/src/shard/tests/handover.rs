@@ -96,7 +96,7 @@ fn only_planned_changes_of_the_primary_wait_for_its_archive() {
         (prefer_b, true),
         (ShardState::outdate, false),
         (drain, false),
-        (super::recover::full, false),
+        (super::depose::full, false),
     ];
     for (index, (change, waits)) in cases.into_iter().enumerate() {
         for backlog in [None, Some(3)] {

@@ -1,6 +1,6 @@
 //! Tests shards in which several actions are due.
 
-use super::recover::{all_stranded, full};
+use super::depose::{all_stranded, full};
 use super::*;
 
 const LONG: Duration = Duration::from_hours(1);

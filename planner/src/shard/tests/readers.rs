@@ -1,6 +1,6 @@
 //! Tests of shards with readers.
 
-use super::recover::{all_stranded, full};
+use super::depose::{all_stranded, full};
 use super::*;
 use crate::roles::PoolerId;
 

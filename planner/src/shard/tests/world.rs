@@ -16,7 +16,7 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use strum::IntoEnumIterator;
 
-use self::events::{Event, History, elections, history, sizes};
+use self::events::{Event, History, elections, history, holds, sizes};
 use super::*;
 
 /// The place of an instance: its pool, which is also its cell, and its ordinal.
@@ -81,6 +81,14 @@ struct World {
     is_growing: bool,
     is_foreign: bool,
     lacks_backups: bool,
+    is_consensus_lost: bool,
+    is_window_closed: bool,
+    /// The instances without a copy of the primary's logical slot, and the second at which the first one lacked it.
+    without_slot: BTreeSet<Slot>,
+    slot_lacked_at: Option<u64>,
+    /// The seconds at which a new operator has read the logs of the pods, and the slots of the primary.
+    logs_read_at: u64,
+    slots_read_at: u64,
     refuses_evictions: bool,
     refuses_departures: bool,
     refuses_handovers: bool,
@@ -245,6 +253,11 @@ proptest! {
     }
 
     #[test]
+    fn no_fact_is_ignored(history in holds()) {
+        World::after(&history);
+    }
+
+    #[test]
     fn no_election_breaks_an_invariant(history in elections()) {
         World::after(&history);
     }
@@ -262,7 +275,7 @@ proptest! {
         world.happen(&Event::Change(Template::Works));
         prop_assume!(world.wanted_voters() >= 2 && !world.needs_a_person());
         world.calm_down();
-        prop_assert!(world.is_done(), "{world:#?}\n{:#?}", decide(&mut world.observe(), &mut world.memory.clone()));
+        prop_assert!(world.is_done(), "{world:#?}\n{:#?}", decide_with(&mut world.observe(), &world.facts(), &mut world.memory.clone()));
     }
 
     /// An instance whose PostgreSQL can no longer start does not prevent its own removal.
@@ -287,22 +300,47 @@ proptest! {
     }
 }
 
-/// Each guard is removed in turn. Some history must then break an invariant, which it keeps with the guard.
+type Omission = fn(&mut Facts);
+
+thread_local! {
+    /// Hides a fact from the planner, to show that the random world needs it.
+    static OMITTED: Cell<Option<Omission>> = const { Cell::new(None) };
+}
+
+/// Finds a history that breaks an invariant while `disable(true)` is in effect, and keeps it after `disable(false)`.
+fn assert_needed(what: &str, strategy: impl Strategy<Value = History>, disable: impl Fn(bool)) {
+    const HISTORIES: usize = 50_000;
+    let mut runner = TestRunner::deterministic();
+    let mut histories =
+        (1..=HISTORIES).map(|number| (number, strategy.new_tree(&mut runner).unwrap().current()));
+    disable(true);
+    let broken = histories.find_map(|(number, history)| {
+        let panic = catch_unwind(|| World::after(&history)).err()?;
+        Some((number, history, panic.downcast::<String>().unwrap()))
+    });
+    disable(false);
+    let (number, history, invariant) = broken.unwrap_or_else(|| panic!("no history needs {what}"));
+    World::after(&history);
+    println!("without {what}, in history {number}: {}", invariant.lines().next().unwrap());
+}
+
 #[test]
 fn every_guard_is_needed() {
-    const HISTORIES: usize = 50_000;
     for guard in Guard::iter() {
-        let (mut runner, strategy) = (TestRunner::deterministic(), history());
-        let mut histories =
-            (1..=HISTORIES).map(|number| (number, strategy.new_tree(&mut runner).unwrap().current()));
-        REMOVED.set(Some(guard));
-        let broken = histories.find_map(|(number, history)| {
-            let panic = catch_unwind(|| World::after(&history)).err()?;
-            Some((number, history, panic.downcast::<String>().unwrap()))
-        });
-        REMOVED.set(None);
-        let (number, history, invariant) = broken.unwrap_or_else(|| panic!("no history needs {guard:?}"));
-        World::after(&history);
-        println!("without {guard:?}, in history {number}: {}", invariant.lines().next().unwrap());
+        assert_needed(&format!("{guard:?}"), history(), |is_off| REMOVED.set(is_off.then_some(guard)));
+    }
+}
+
+#[test]
+fn every_fact_is_needed() {
+    let omissions: [(&str, Omission); 5] = [
+        ("is_consensus_lost", |facts| facts.is_consensus_lost = false),
+        ("is_window_closed", |facts| facts.is_window_closed = false),
+        ("unread_logs", |facts| facts.unread_logs.clear()),
+        ("are_slots_unknown", |facts| facts.are_slots_unknown = false),
+        ("missing_slots", |facts| facts.missing_slots.clear()),
+    ];
+    for (fact, omit) in omissions {
+        assert_needed(fact, holds(), |is_off| OMITTED.set(is_off.then_some(omit)));
     }
 }

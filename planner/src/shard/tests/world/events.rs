@@ -80,6 +80,12 @@ pub enum Event {
     /// The backups get the mark of another cluster.
     Foreign,
     LoseBackups,
+    /// The tables of Multigres are dropped.
+    LoseConsensus,
+    /// The maintenance window closes.
+    CloseWindow,
+    /// An instance lacks its copy of the primary's logical slot.
+    LackSlot(usize),
     /// The primary needs five minutes to catch up with its archive.
     Backlog,
     /// A user's disruption budget refuses all evictions.
@@ -127,12 +133,15 @@ fn event() -> impl Strategy<Value = Event> {
         2 => (pod(), select(&[Blur::CutOff, Blur::Misreported, Blur::Unreachable])).prop_map(|(pod, blur)| Event::Blur(pod, blur)),
         4 => (pod(), select(damages)).prop_map(|(pod, damage)| Event::Damage(pod, damage)),
         1 => Just(Event::StrandAll),
+        1 => pod().prop_map(Event::LackSlot),
         2 => select(&[HiddenFault::FullVolume, HiddenFault::UnfinishedPromotion]).prop_map(Event::Fault),
     ];
     let others = select(&[
         Event::TopologyDown,
         Event::Foreign,
         Event::LoseBackups,
+        Event::LoseConsensus,
+        Event::CloseWindow,
         Event::Backlog,
         Event::RefuseEvictions,
         Event::RefuseDepartures,
@@ -162,6 +171,20 @@ pub fn elections() -> impl Strategy<Value = History> {
         history.events.insert(0, Event::OperatorElects);
         history
     })
+}
+
+/// Histories in which a fact often speaks against the action that is due.
+pub fn holds() -> impl Strategy<Value = History> {
+    let pod = || 0..6_usize;
+    history_of(prop_oneof![
+        6 => event(),
+        2 => pod().prop_map(Event::LackSlot),
+        1 => pod().prop_map(|pod| Event::CrashUnderLoad(pod, 600)),
+        2 => (0..3_usize).prop_map(Event::Prefer),
+        2 => select(&[Event::Change(Template::Works), Event::Switch(None)]),
+        2 => select(&[Event::Restart, Event::Restart, Event::CloseWindow, Event::LoseConsensus, Event::EndFaults]),
+        4 => select(&[5, 15, 70]).prop_map(|seconds| Event::Run { passes: 4, seconds, progress: true }),
+    ])
 }
 
 fn history_of(event: impl Strategy<Value = Event>) -> impl Strategy<Value = History> {
@@ -241,10 +264,17 @@ impl World {
             Event::TopologyDown => self.is_topology_down = true,
             Event::Foreign => self.is_foreign = true,
             Event::LoseBackups => self.lacks_backups = true,
+            Event::LoseConsensus => self.is_consensus_lost = true,
+            Event::CloseWindow => self.is_window_closed = true,
+            Event::LackSlot(pod) => {
+                self.without_slot.extend(self.slot(pod));
+                self.slot_lacked_at.get_or_insert(self.now);
+            }
             Event::RefuseEvictions => self.refuses_evictions = true,
             Event::RefuseDepartures => self.refuses_departures = true,
             Event::Restart => {
                 (self.memory, self.started, self.awaits_backup) = (ShardMemory::default(), self.now, false);
+                (self.logs_read_at, self.slots_read_at) = (self.now + 3, self.now + 20);
                 // The rewind ends with its caller, and the new process lists the pods.
                 self.rewind = None;
                 self.pods.values_mut().for_each(|pod| pod.terminating |= pod.doomed);
@@ -257,6 +287,8 @@ impl World {
     pub fn end_faults(&mut self) {
         (self.is_topology_down, self.is_growing, self.is_foreign) = (false, false, false);
         (self.lacks_backups, self.refuses_evictions, self.refuses_departures) = (false, false, false);
+        (self.is_consensus_lost, self.is_window_closed) = (false, false);
+        self.without_slot.clear();
         self.secret.get_or_insert(self.password);
         self.pods.values_mut().for_each(|pod| (pod.stuck, pod.lags, pod.blur) = (false, false, None));
     }

@@ -4,8 +4,19 @@ use super::operator::slot_of;
 use super::*;
 
 impl World {
-    pub fn judge(&self, action: &Action) {
+    pub fn judge(&self, action: &Action, announces_lost_slots: bool) {
         let check = |holds: bool, invariant: &str| assert!(holds, "{invariant}\n{action:?}\n{self:#?}");
+        check(!self.is_consensus_lost, "an action is taken without a consensus");
+        if let Action::HandOver { to, cause, .. } = action {
+            let is_failback = *cause == Cause::NotPreferred;
+            check(!(is_failback && self.is_window_closed), "a failback ignores the window");
+            if action.is_planned() && self.without_slot.contains(&slot_of(to)) {
+                check(!is_failback, "a failback loses a slot");
+                check(announces_lost_slots, "a slot is lost in silence");
+                let has_waited = self.slot_lacked_at.is_some_and(|at| self.now - at >= 180);
+                check(has_waited, "a handover does not wait for a slot");
+            }
+        }
         if action.is_planned() || *action == Action::ChangePassword {
             check(self.rewind.is_none(), "a planned change disturbs a rewind");
             check(self.backup.is_none(), "a planned change disturbs a backup");

@@ -73,6 +73,22 @@ impl World {
         }
     }
 
+    /// The further facts. The literal names each field, so that a new fact must be simulated too.
+    pub fn facts(&self) -> Facts {
+        let (has_logs, has_slots) = (self.now >= self.logs_read_at, self.now >= self.slots_read_at);
+        let unread = self.pods.iter().filter(|(slot, _)| !has_logs && !self.works(**slot));
+        let lacking = self.without_slot.iter().filter(|slot| has_slots && self.primary != Some(**slot));
+        let mut facts = Facts {
+            is_consensus_lost: self.is_consensus_lost,
+            is_window_closed: self.is_window_closed,
+            unread_logs: unread.map(|(_, pod)| pod.uid.clone()).collect(),
+            are_slots_unknown: !has_slots,
+            missing_slots: lacking.map(|slot| (name(*slot), vec!["cdc".to_owned()])).collect(),
+        };
+        OMITTED.get().inspect(|omit| omit(&mut facts));
+        facts
+    }
+
     /// A pod as Kubernetes reports it.
     fn pod(&self, slot: Slot, pod: &Instance, roles: &Roles) -> Pod {
         // If the poolers do not tell that an instance works, a wrong report cannot be recognized.
@@ -151,7 +167,7 @@ impl World {
     }
 
     pub fn pass(&mut self) {
-        for (slot, pod) in &self.pods {
+        for (slot, pod) in self.pods.iter().filter(|_| self.now >= self.logs_read_at) {
             let rewind = self.rewind.filter(|(rewound, _)| rewound == slot && !pod.is_locked_up);
             let began = pod.recovery.map(|(began, _)| began).or(rewind.map(|_| self.rewound_at));
             let measured =
@@ -163,11 +179,11 @@ impl World {
             );
         }
         let mut shard = self.observe();
-        let decision = decide(&mut shard, &mut self.memory);
+        let Plan { decision, lost_slots, .. } = decide_with(&mut shard, &self.facts(), &mut self.memory);
         self.assert_counted(&shard);
         self.switchover.take_if(|_| decision.switchover.as_ref().is_some_and(|answer| answer.has_ended));
         if let Some(action) = &decision.action {
-            self.judge(action);
+            self.judge(action, lost_slots.is_some());
             let outcome = self.take(action);
             self.memory.note(action, outcome, shard.now);
         }

@@ -1,0 +1,19 @@
+//! The facts about a shard beyond its [`ShardState`](super::ShardState), which is released and cannot grow.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Further observations of a shard. The default of each field holds nothing back.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Facts {
+    /// True if the tables of the consensus are lost.
+    pub is_consensus_lost: bool,
+    /// True while the cluster's maintenance window is closed.
+    pub is_window_closed: bool,
+    /// Uids of the pods that do not follow, and whose logs were not read yet. They may be in a long step.
+    pub unread_logs: BTreeSet<String>,
+    /// True if logical slots should follow the primary, but it has not listed them yet.
+    pub are_slots_unknown: bool,
+    /// The logical slots that should follow the primary, by the name of each standby that has no copy of them.
+    pub missing_slots: BTreeMap<String, Vec<String>>,
+}
