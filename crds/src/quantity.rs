@@ -34,6 +34,11 @@ impl Quantity {
     pub fn value(&self) -> Option<Nanos> {
         parse(&self.0)
     }
+
+    /// The value in whole bytes, or None if the text is not a quantity or the value is too large.
+    pub fn bytes(&self) -> Option<i64> {
+        i64::try_from(self.value()?.in_thousandths() / 1000).ok()
+    }
 }
 
 impl From<&str> for Quantity {

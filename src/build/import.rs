@@ -219,11 +219,11 @@ impl Import<'_> {
 }
 
 /// Size of the smallest data volume in bytes.
-fn smallest_volume(shard: &MultiShardSpec) -> i128 {
+fn smallest_volume(shard: &MultiShardSpec) -> i64 {
     let pools = shard.pools.iter().filter(|pool| pool.replicas > 0);
     let sizes =
-        pools.filter_map(|pool| pool.data_volume_claim_template.resources.requests.storage.as_ref()?.value());
-    sizes.min().map_or(i64::MAX.into(), |size| size.in_thousandths() / 1000)
+        pools.filter_map(|pool| pool.data_volume_claim_template.resources.requests.storage.as_ref()?.bytes());
+    sizes.min().unwrap_or(i64::MAX)
 }
 
 // Linux limits an argument to 128 KiB.

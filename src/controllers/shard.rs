@@ -1,44 +1,29 @@
 //! Reconciles a shard: observe, decide, act, keep up, and report the status.
 
-pub mod recovery;
 pub mod restore;
 
-mod act;
-mod administration;
 mod backups;
-mod certificates;
-mod drill;
-mod extensions;
-mod failover;
-mod gateway_connections;
-mod growth;
+mod clients;
 mod import;
-mod job_message;
-mod joined;
+mod inspection;
+mod instances;
 mod logins;
 mod memory;
-mod notices;
 mod objects;
 mod observe;
-mod primary;
-mod readiness;
-mod reload;
-mod reserve;
-mod routes;
-mod shard_map;
-mod slots;
-mod space;
+mod readings;
+
 mod status;
-mod superuser;
-mod task;
 mod upkeep;
-mod work;
+mod volumes;
 
 use std::time::Duration;
 
 use multigres_crds::v1alpha1::{MultiShard, MultiShardStatus, TopologyReference};
-use multigres_planner::shard::{Activity, decide};
+use multigres_planner::shard::{Action, Activity, decide_with};
 
+use self::clients::routes;
+use self::instances::{act, joined, primary};
 pub use self::memory::Memory;
 use super::child::{self, Child, ContextWith, Pass, Report, StatusParts, own_fields, topology};
 use crate::observe::Change;
@@ -52,33 +37,25 @@ impl Child for MultiShard {
 
     async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Self::Findings, Report) {
         let mut seen = observe::observe(self, cx, pass.built).await;
-        space::note(self, cx, &seen.state);
-        if slots::prevent_failback(self, cx, &seen.state) {
-            seen.state.handovers.failback_after = Duration::MAX;
-        }
-        let mut decision = cx.memory.with(self, |known| decide(&mut seen.state, &mut known.planner));
-        decision.action.take_if(|_| administration::is_lost(self, cx));
-        // These come first, because clients wait, and because the action may end the primary.
+        let mut plan =
+            cx.memory.with(self, |known| decide_with(&mut seen.state, &seen.facts, &mut known.planner));
+        // The primary's Service moves first, because clients wait, and because the action may end the primary.
         routes::hurry(self, cx, &seen.state.roles, seen.asked).await;
         primary::watch(self, cx, &seen.state.roles).await;
         // A repair is taken while the snapshot is fresh. A step of a rollout needs the objects of its spec.
-        let repair = decision.action.as_ref().filter(|action| !action.is_planned());
-        let planned = decision.action.as_ref().filter(|action| action.is_planned());
-        let planned = planned.filter(|action| !work::is_premature(self, cx, &seen.state, action));
-        let has_repaired = act::attempt(self, cx, pass, &mut seen, repair).await;
-        let (restore, import) = objects::apply(self, cx, pass, &seen, &decision).await;
+        let is_planned = plan.decision.action.as_ref().is_some_and(Action::is_planned);
+        let has_repaired = !is_planned && act::attempt(self, cx, pass, &mut seen, &plan).await;
+        let (restore, import) = objects::apply(self, cx, pass, &seen, &plan.decision).await;
         pass.result.troubles.extend(routes::follow(self, cx, &seen, import.as_ref()).await);
         import::guard_slot(self, cx, import.as_ref()).await;
-        // The next pod of an instance needs the mark that this leaves.
+        // The inspection notes the poolers' role on each volume. The next pod of an instance needs that note.
         joined::inspect(self, cx, &seen.state).await;
-        let delay = slots::delay(self, cx, &seen.state, planned).await;
-        let planned = planned.filter(|_| delay.is_none());
-        if has_repaired || act::attempt(self, cx, pass, &mut seen, planned).await {
-            decision.activity = Activity::Steps;
+        if has_repaired || (is_planned && act::attempt(self, cx, pass, &mut seen, &plan).await) {
+            plan.decision.activity = Activity::Steps;
         }
-        let done = upkeep::of_database(self, cx, pass, &seen.state, &decision, (restore, import)).await;
-        let (findings, report) = status::report(self, cx, seen, decision, done).await;
-        (findings, Report { awaits: delay.or(report.awaits), ..report })
+        let done = upkeep::of_database(self, cx, pass, &seen, &plan.decision, (restore, import)).await;
+        let readings = readings::follow(self, cx, &mut seen, &mut plan.decision, &done).await;
+        status::report(self, seen, plan, done, readings)
     }
 
     fn status_from(&self, survey: &Survey, findings: Self::Findings, parts: StatusParts) -> Self::Status {

@@ -5,7 +5,6 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use compact_str::CompactString;
-use k8s_openapi::jiff::Timestamp;
 use litemap::LiteMap;
 use multigres_crds::labels;
 use multigres_crds::quantity::Quantity;
@@ -133,12 +132,6 @@ impl Observed {
             data_owner: data_owner(object).map(Box::from),
             status_digest: status_digest(object),
         }
-    }
-
-    /// True if a pod is terminating, and its node can be expected to remove it.
-    pub fn is_ending(&self, now: Timestamp) -> bool {
-        let is_overdue = self.instance.as_ref().is_some_and(|instance| instance.placement.is_overdue(now));
-        self.deleting && !is_overdue
     }
 
     /// True if a label has a value.

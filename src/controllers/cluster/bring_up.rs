@@ -17,7 +17,7 @@ use multigres_planner::Reason;
 
 use super::Context;
 use crate::controllers::runtime::stores::find;
-use crate::controllers::shard::{recovery, restore};
+use crate::controllers::shard::restore::{self, recovery};
 use crate::events::EventReason;
 
 /// Longest time with a single orchestrator. If an instance never starts, the others still need a failover when a

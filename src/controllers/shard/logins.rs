@@ -5,6 +5,9 @@
 //!
 //! The PostgreSQL exporter reads its password only when it starts, so its Secret exists before the pods.
 
+pub mod extensions;
+pub mod superuser;
+
 mod passwords;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,8 +30,9 @@ use multigres_planner::password::StoredPassword;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
 
-use super::superuser::revert_manual_change;
-use super::{Context, certificates};
+use self::superuser::revert_manual_change;
+use super::Context;
+use super::clients::certificates;
 use crate::apply::OwnerReference;
 use crate::build::secrets::{monitor, role_connection};
 use crate::controllers::child::{secrets, topology};
@@ -40,9 +44,31 @@ use crate::topology::Roles;
 /// Interval at which PostgreSQL is asked for the roles even if the spec and all Secrets are unchanged.
 const CHECK_INTERVAL: Duration = Duration::from_mins(10);
 
+/// The state about the roles, passwords and extensions of a shard.
+#[derive(Default)]
+pub struct Memory {
+    superuser: superuser::memory::KnownPassword,
+    roles: Option<CheckedLogins>,
+    extensions: Option<extensions::CheckedExtensions>,
+    /// A role whose Secret has the hash of a password.
+    role_with_hash: Option<String>,
+}
+
+impl Memory {
+    /// Makes the next pass compare all roles and extensions with the spec.
+    pub fn forget_checks(&mut self) {
+        (self.roles, self.extensions) = (None, None);
+    }
+
+    /// A role whose Secret has the hash of a password instead of the password.
+    pub fn role_with_hash(&self) -> Option<&str> {
+        self.superuser.right().is_some_and(is_hash).then_some("postgres").or(self.role_with_hash.as_deref())
+    }
+}
+
 /// A check in which the roles in PostgreSQL matched the spec.
 #[derive(Clone, Copy)]
-pub struct CheckedLogins {
+struct CheckedLogins {
     /// Digest of the spec, passwords and connection Secrets of the roles.
     digest: u64,
     /// Digest of the versions of their Secrets, if it is known.
@@ -91,10 +117,10 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         return LoginReport::default();
     }
     revert_manual_change(shard, cx).await;
-    let remember = |checked| cx.memory.with(shard, |known| known.logins = checked);
-    let checked = cx.memory.with(shard, |known| known.logins);
+    let remember = |checked| cx.memory.with(shard, |known| known.logins.roles = checked);
+    let checked = cx.memory.with(shard, |known| known.logins.roles);
     let checked = checked.filter(|checked| cx.clock.moment().since(checked.asked) < CHECK_INTERVAL);
-    let authority = cx.memory.authority(shard);
+    let authority = certificates::authority(shard, cx);
     let state = secrets::secrets_digest(shard, cx, authority.as_deref(), &secrets_of(shard));
     if state.is_some() && checked.is_some_and(|checked| checked.secrets == state) {
         return LoginReport::default();
@@ -114,7 +140,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         wanted.push(WantedRole::of_exporter(password.ok()).into());
     }
     let with_hash = wanted.iter().find(|role| role.password.as_deref().is_some_and(is_hash));
-    cx.memory.with(shard, |known| known.role_with_hash = with_hash.map(|role| role.name.to_owned()));
+    cx.memory.with(shard, |known| known.logins.role_with_hash = with_hash.map(|role| role.name.to_owned()));
     let protection = protection(&shard.spec);
     let digest = digest(shard, record, &wanted, &connections, &protection, authority.as_deref());
     if let Some(checked) = checked.filter(|checked| checked.digest == digest) {
@@ -182,7 +208,7 @@ async fn write_secrets(
     record: &DatabaseRecord,
     wanted: &mut [Declared<'_>],
 ) -> Vec<Trouble> {
-    let (mut troubles, authority) = (Vec::new(), cx.memory.authority(shard));
+    let (mut troubles, authority) = (Vec::new(), certificates::authority(shard, cx));
     for wanted in &mut *wanted {
         let role = shard.spec.all_roles().find(|role| role.name == wanted.name);
         let Some((role, password)) = role.zip(wanted.password.as_deref()) else { continue };

@@ -6,12 +6,13 @@ use multigres_crds::names;
 use multigres_crds::v1alpha1::{ImportStatus, MultiShard};
 use multigres_planner::shard::{Decision, Pool, ShardState};
 
+use super::clients::{certificates, routes, shard_map};
+use super::inspection::reload;
+use super::logins::{self, superuser};
 use super::observe::Seen;
-use super::restore::RestoreReport;
-use super::{
-    Context, backups, certificates, drill, growth, import, logins, recovery, reload, restore, routes,
-    shard_map, superuser,
-};
+use super::restore::{self, RestoreReport, drill, recovery};
+use super::volumes::growth;
+use super::{Context, backups, import};
 use crate::apply::OwnerReference;
 use crate::build::{bucket_mark, disruption_budget, first_copy};
 use crate::controllers::child::objects::apply as apply_all;
@@ -43,7 +44,7 @@ pub async fn apply(
     let restore = recovery::plan(shard, cx, growth::reached(shard, cx), wanted).await;
     let drill = drill::plan(shard, cx, wanted).await;
     shard_map::pass_on(shard, cx, wanted).await;
-    reload::hold_unproven(shard, cx, &seen.state, &mut wanted.manifests).await;
+    reload::hold_unproven(shard, cx, &seen.state, seen.configuration.as_ref(), &mut wanted.manifests).await;
     // Fake nodes run no script.
     if !cx.topology.is_absent() {
         first_copy::name_retained(shard, &volumes::retained(shard, cx, pass.built), &mut wanted.manifests);

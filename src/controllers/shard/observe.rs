@@ -9,13 +9,16 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_crds::{defaults, labels};
 use multigres_planner::Moment;
-use multigres_planner::shard::{Handovers, NewRoot, ShardState};
+use multigres_planner::shard::{Facts, Handovers, NewRoot, ShardState};
 
 use self::instances::Instances;
-use super::memory::Task;
-use super::superuser::{self, Review};
+use super::inspection::slots::{self, Slots};
+use super::instances::{Task, long_steps};
+use super::logins::superuser::{self, Review};
+use super::volumes::space;
 use super::{Context, backups, import};
 use crate::build::Manifest;
+use crate::build::reload::Configuration;
 use crate::controllers::child::{certificate_in_use, topology, volumes, window};
 use crate::observe::{ObjectKey, Observed};
 use crate::topology::Roles;
@@ -24,6 +27,11 @@ use crate::topology::Roles;
 pub struct Seen {
     /// The input of the planner.
     pub state: ShardState,
+    pub facts: Facts,
+    /// The logical slots, once the primary has listed them.
+    pub slots: Option<Slots>,
+    /// The configuration that the spec asks for, if the instances can reload one.
+    pub configuration: Option<Configuration>,
     /// The pods with the labels of the shard, as they were read for `state`.
     pub pods: Vec<(ObjectKey, Observed)>,
     /// The moment before the poolers were asked for their roles.
@@ -38,10 +46,10 @@ pub struct Seen {
 pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> Seen {
     let password = superuser::review(shard, cx).await;
     // Read before the roles, which then show the result of a task that has just ended.
-    let task = cx.memory.with(shard, |known| known.task.clone());
+    let task = cx.memory.with(shard, |known| known.instances.task().cloned());
     let asked = cx.clock.moment();
     let roles = roles(shard, cx).await;
-    let mut handovers = handovers(shard, task == Some(Task::Handover));
+    let handovers = handovers(shard, task == Some(Task::Handover));
     let is_changing = handovers.request.is_some()
         || shard.status.as_ref().is_some_and(|status| {
             status.rollout.is_some() || status.observed_generation != shard.metadata.generation
@@ -49,11 +57,9 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     if !handovers.is_under_way {
         backups::check_archive(shard, cx, &roles, is_changing).await;
     }
-    let Instances { pools, pods, labeled, is_stale, rewritten } = Instances::of(shard, cx, manifests);
-    let importer = import::importer(shard, cx).filter(|_| !must_renew(shard, cx, &labeled));
-    if importer.is_some() || window::closed_until(shard, cx).is_some() {
-        handovers.failback_after = Duration::MAX;
-    }
+    let configuration = Configuration::of(&shard.spec);
+    let Instances { pools, pods, labeled, is_stale, rewritten } =
+        Instances::of(shard, cx, manifests, configuration.as_ref());
     let state = ShardState {
         now: cx.clock.moment(),
         time: cx.clock.now().0,
@@ -74,7 +80,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         password: password.state(),
         growth: volumes::growing(shard, cx),
         handovers,
-        importer,
+        importer: import::importer(shard, cx).filter(|_| !must_renew(shard, cx, &labeled)),
         rolls_pairs: shard.spec.pods.has(Feature::PairRollouts) || must_renew(shard, cx, &labeled),
         has_readers: shard.spec.pods.has(Feature::Readers),
         rewinding: if let Some(Task::Repair(pod)) = task { Some(pod) } else { None },
@@ -82,7 +88,14 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         backups: backups::observe(shard, cx, &roles),
         roles,
     };
-    Seen { state, pods: labeled, asked, password, rewritten }
+    space::note(shard, cx, &state);
+    let (mut facts, slots) = (Facts::default(), slots::compare(shard, cx, &state));
+    facts.is_consensus_lost = cx.memory.with(shard, |known| known.inspection.is_consensus_lost());
+    facts.is_window_closed = window::closed_until(shard, cx).is_some();
+    facts.unread_logs = long_steps::unread_logs(shard, cx, &state);
+    facts.are_slots_unknown = shard.spec.has_slot_failover() && slots.is_none();
+    facts.missing_slots = slots.as_ref().map(|slots| slots.missing.clone()).unwrap_or_default();
+    Seen { state, facts, slots, configuration, pods: labeled, asked, password, rewritten }
 }
 
 /// True if an instance would otherwise keep its certificate until it expires.

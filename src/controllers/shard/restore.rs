@@ -1,20 +1,26 @@
 //! Restores shards: before a shard gets pods, a Job creates its first backup from that of another shard.
 
+pub mod drill;
+pub mod job_message;
+pub mod recovery;
+
 use std::collections::BTreeMap;
 use std::mem;
+use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use k8s_openapi::jiff::Timestamp;
-use kube::{Resource, ResourceExt};
+use kube::Resource;
+use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::v1alpha1::{self, MultiShard, RestoreFrom, Truth};
+use multigres_crds::v1alpha1::{self, DrillStatus, MultiShard, RestoreFrom, Truth};
 use multigres_planner::Reason;
 use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
 
-use super::{Context, job_message};
+use super::Context;
 use crate::build::Manifest;
 use crate::build::job::REQUEST;
 use crate::build::repository::Repository;
@@ -26,6 +32,17 @@ use crate::status::{ConditionState, Trouble};
 
 /// Type of the condition about a restore.
 pub const RESTORED: &str = "Restored";
+
+/// The state about the restores and drills of a shard.
+#[derive(Default)]
+pub struct Memory {
+    /// True once a successful restore was announced.
+    is_announced: bool,
+    /// The last finished drill.
+    drill: Option<DrillStatus>,
+    /// Reason why the API server refuses the objects of a drill that is due.
+    drill_refusal: Option<String>,
+}
 
 /// State of a shard's restore.
 #[derive(Debug, Default)]
@@ -49,7 +66,7 @@ pub struct Attempt {
 }
 
 impl Attempt {
-    /// Both objects have this name.
+    /// Looks up the Job and the volume with a name.
     pub fn observe(shard: &MultiShard, cx: &Context, name: &str) -> Self {
         let [job, claim] =
             ["Job", "PersistentVolumeClaim"].map(|kind| ObjectKey::new(kind, shard.namespace_str(), name));
@@ -75,7 +92,7 @@ impl Attempt {
         (!situation.is_log_old(now)).then_some(self.job)
     }
 
-    /// Those of its objects that must be created.
+    /// The objects of the attempt that must be created.
     pub fn missing(&self, objects: Vec<Manifest>) -> Vec<Manifest> {
         missing(objects, self.run.is_some(), self.volume.as_ref())
     }
@@ -135,7 +152,7 @@ pub async fn plan(
 /// this can be called several times.
 async fn announce(shard: &MultiShard, cx: &Context, report: &RestoreReport) {
     let Some(condition) = &report.condition else { return };
-    if !cx.memory.with(shard, |known| mem::replace(&mut known.is_restore_announced, true)) {
+    if !cx.memory.with(shard, |known| mem::replace(&mut known.restore.is_announced, true)) {
         cx.events.normal(&shard.object_ref(&()), EventReason::Restored, condition.message.clone()).await;
     }
 }
@@ -248,6 +265,13 @@ pub fn source_names<'a>(shard: &'a MultiShard, from: &'a RestoreFrom) -> names::
     names::Shard { cluster, database, table_group: &shard.spec.table_group, shard: range }
 }
 
+/// The MultiShard from whose backups a shard is restored, if it exists.
+pub fn source_shard(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Arc<MultiShard>> {
+    let names = source_names(shard, from);
+    let source = cx.stores.shards.get(&ObjectRef::new(&names.name()).within(shard.namespace_str()));
+    source.filter(|source| source.spec.cluster == names.cluster)
+}
+
 /// The location of the backups of an existing source. A shard that cannot serve has none: the prefix in its spec is that
 /// of another shard.
 fn repository_of(source: &MultiShard) -> Option<Repository> {
@@ -271,13 +295,7 @@ fn source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Reposi
         });
         return bucket.or(claim);
     }
-    let name = names.name();
-    let live = cx.stores.shards.find(|other| {
-        other.namespace().as_deref() == Some(namespace)
-            && other.name_any() == name
-            && other.spec.cluster == names.cluster
-    });
-    if let Some(live) = live {
+    if let Some(live) = source_shard(shard, cx, from) {
         return repository_of(&live);
     }
     // After a move to another volume, only the user knows which one is current.

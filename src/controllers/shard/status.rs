@@ -1,6 +1,5 @@
-//! Computes the status of a shard from its pass.
+//! Computes the status of a shard from its pass. These functions get no `Context`, so they can change nothing.
 
-mod copies;
 mod failed_check;
 mod stuck_pod;
 
@@ -9,39 +8,31 @@ use std::collections::{BTreeMap, BTreeSet};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
-use multigres_planner::shard::{Answer, Decision, ShardState, Wait};
+use multigres_planner::shard::{Answer, Decision, Plan, ShardState, Wait};
 
 use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
+use super::import;
 use super::observe::Seen;
+use super::readings::Readings;
 use super::upkeep::Done;
-use super::{Context, administration, backups, import, notices, slots, space, work};
-use crate::controllers::child::{Report, StatusParts, startup_secrets};
+use crate::controllers::child::{Report, StatusParts};
 use crate::controllers::runtime::intervals::{POLL_INTERVAL, fast_poll};
 use crate::status::space::filling;
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
 use crate::topology::Roles;
 
 /// Summarizes a pass. The status keeps the values that the pass has not observed.
-pub async fn report(
+pub fn report(
     shard: &MultiShard,
-    cx: &Context,
-    Seen { mut state, pods, rewritten: containers, .. }: Seen,
-    mut decision: Decision,
+    Seen { state, pods, slots, rewritten: containers, .. }: Seen,
+    Plan { decision, hold, .. }: Plan,
     Done { restore, import, logins, extensions, initialized, backups, growth }: Done,
+    readings: Readings,
 ) -> (Option<MultiShardStatus>, Report) {
-    // A pooler without a record was not asked, and may be the primary.
-    if !decision.unregistered.is_empty() && state.roles.primary.is_none() {
-        state.roles.serving_writes = Truth::Unknown;
-    }
-    if administration::is_dropped(shard, cx) {
-        (state.roles.serving_writes, decision.proven_roles) = (Truth::False, None);
-    }
+    let Readings { inspected, volumes, copies, .. } = readings;
     let (roles, expected) = (&state.roles, state.pod_names());
     let ready = state.pods.iter().filter(|pod| pod.ready).count();
-    cx.memory.facts.update(shard.uid_str(), |facts| {
-        facts.observe(roles.joined(), roles.serving_writes, ready >= expected.len());
-    });
     let shown = decision.proven_roles.as_ref().unwrap_or(roles);
     // The readiness in the status is read later. A pod that is ready by then has only just returned.
     let is_rejoining = state.is_rejoining || (!state.is_paused && ready < expected.len());
@@ -49,10 +40,8 @@ pub async fn report(
     // Without poolers, there is nothing to poll. But the root to which instances move has none yet, and no watch of
     // the shard reports its orchestrators.
     let is_moving = matches!(decision.rollout_wait, Some(Wait::Move(..)));
-    let is_restoring = restore.trouble.as_ref().is_some_and(|trouble| !trouble.lasting);
-    let copies = copies::observe(shard, cx, &pods, is_restoring).await;
     let polls = roles.has_poolers()
-        || !(decision.unregistered.is_empty() || cx.topology.is_absent())
+        || readings.awaits_pooler
         || is_moving
         || restore.trouble.is_some()
         || copies.is_some();
@@ -60,13 +49,11 @@ pub async fn report(
         locked_out(&shard.spec, roles, &expected),
         failed_check(shard, &pods, roles),
         decision.beyond_repair.as_deref().map(|pod| beyond_repair(shard, pod)),
-        backups::foreign_prefix(shard, cx),
+        readings.foreign_prefix,
         restore.trouble,
         extensions,
     ];
-    let inspected = administration::follow(shard, cx, &state, growth.may_grow);
-    let (volumes, full) = space::report(shard, cx, &state, growth.may_grow);
-    let causes = full.into_iter().chain(growth.trouble).chain(inspected.troubles);
+    let causes = readings.full.into_iter().chain(growth.trouble).chain(inspected.troubles);
     let troubles: Vec<Trouble> =
         causes.chain(troubles.into_iter().flatten()).chain(logins.troubles).collect();
     // No watch reports that the shard gets a primary, or that a standby follows it.
@@ -81,14 +68,14 @@ pub async fn report(
         || (is_changing && troubles.is_empty());
     let repository = backups.as_ref().and_then(|backups| backups.repository.clone());
     let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
-    let notices = notices::conditions(shard, cx, &state).await;
-    let bucket_credentials = startup_secrets::bucket_credentials(shard, cx).await;
-    let stuck = stuck_pod(&pods, cx.clock.now().0).filter(|_| !is_moving);
+    let stuck = stuck_pod(&pods, state.time).filter(|_| !is_moving);
     let wait = decision.rollout_wait.or_else(|| state.growth.clone().map(Wait::Growth));
     let report = Report {
         troubles: troubles.into_iter().chain(import.as_ref().and_then(import::trouble)).collect(),
         requirements: vec![serving, following],
-        awaits: work::follow(shard, cx, &state)
+        awaits: hold
+            .map(|hold| (hold.reason(), hold.to_string()))
+            .or(readings.steps)
             .or(stuck)
             .or_else(|| wait.map(|wait| (wait.reason(), wait.to_string())))
             .or(inspected.reload.awaits),
@@ -103,14 +90,12 @@ pub async fn report(
         .into_iter()
         .flatten()
         .chain(import.as_ref().map(import::condition))
-        .chain(notices)
+        .chain(readings.notices)
         .collect(),
         next_poll: polls.then(|| if is_busy { fast_poll(decision.without_primary) } else { POLL_INTERVAL }),
     };
     let before = shard.status.clone().unwrap_or_default();
-    let version = cx.memory.with(shard, |known| known.password.version.clone());
-    let (logical_slots, following_slots) =
-        slots::of(shard, cx, &state).map(|slots| (slots.logical, slots.following)).unzip();
+    let (logical_slots, following_slots) = slots.map(|slots| (slots.logical, slots.following)).unzip();
     let found = MultiShardStatus {
         serving_writes: shown.serving_writes,
         initialized,
@@ -121,8 +106,8 @@ pub async fn report(
         copies: copies.unwrap_or_default(),
         import,
         roles: logins.roles.unwrap_or(before.roles),
-        password_version: version.or(before.password_version),
-        bucket_credentials: bucket_credentials.or(before.bucket_credentials),
+        password_version: readings.password_version,
+        bucket_credentials: readings.bucket_credentials.or(before.bucket_credentials),
         switchover: answered(shard, decision.switchover).or(before.switchover),
         configuration: inspected.reload.confirmed,
         volumes,

@@ -4,10 +4,13 @@ use multigres_crds::v1alpha1::{ImportStatus, MultiShard, Truth};
 use multigres_planner::shard::{Decision, ShardState};
 
 use super::backups::{self, BackupReport};
-use super::growth::{self, Growth};
-use super::logins::{self, LoginReport};
+use super::clients::{gateway_connections, reserve};
+use super::instances::act;
+use super::logins::{self, LoginReport, extensions};
+use super::observe::Seen;
 use super::restore::RestoreReport;
-use super::{Context, act, administration, extensions, gateway_connections, import, reserve};
+use super::volumes::growth::{self, Growth};
+use super::{Context, import};
 use crate::build::Manifest;
 use crate::controllers::child::{Pass, volumes};
 use crate::controllers::lost_topology::register_poolers;
@@ -32,7 +35,7 @@ pub async fn of_database(
     shard: &MultiShard,
     cx: &Context,
     pass: &mut Pass<'_>,
-    state: &ShardState,
+    Seen { state, facts, .. }: &Seen,
     decision: &Decision,
     (restore, import): (RestoreReport, Option<ImportStatus>),
 ) -> Done {
@@ -41,8 +44,7 @@ pub async fn of_database(
     reserve::keep_free(shard, cx, state).await;
     act::deregister(shard, cx, state, &decision.departures).await;
     pass.result.troubles.extend(register_poolers(shard, cx, &decision.unregistered).await.err());
-    let (extensions, logins) = if import::is_unfinished(import.as_ref()) || administration::is_lost(shard, cx)
-    {
+    let (extensions, logins) = if import::is_unfinished(import.as_ref()) || facts.is_consensus_lost {
         Default::default()
     } else {
         (extensions::apply(shard, cx, state).await, logins::apply(shard, cx, &state.roles).await)
@@ -60,11 +62,8 @@ pub async fn of_database(
 /// can have data of an earlier shard.
 fn initialized(shard: &MultiShard, cx: &Context, state: &ShardState, manifests: &[Manifest]) -> Truth {
     let recorded = shard.status.as_ref().map(|status| status.initialized).unwrap_or_default();
-    let had_data = cx.memory.with(shard, |known| {
-        known.had_data |= [recorded, state.roles.initialized].contains(&Truth::True);
-        known.had_data
-    });
-    if had_data {
+    let has_data = [recorded, state.roles.initialized].contains(&Truth::True);
+    if cx.memory.with(shard, |known| known.instances.note_data(has_data)) {
         return Truth::True;
     }
     let has_not_run = state.roles.initialized == Truth::False && volumes::are_new(shard, cx, manifests)

@@ -14,6 +14,7 @@ use multigres_planner::upkeep::repository::Repository;
 use tokio_util::sync::CancellationToken;
 
 use super::mark::Mark;
+use crate::controllers::runtime::reported::Reported;
 use crate::controllers::runtime::stores::Waker;
 use crate::election::Fence;
 use crate::memory::{Gathered, Memories, PerObject};
@@ -57,6 +58,8 @@ pub struct KnownBackups {
     pub archive: Archive,
     /// The mark of the prefix, if the backups are in a bucket.
     pub mark: Mark,
+    /// Reason of the condition `BackedUp`.
+    pub backed_up: Reported,
 }
 
 impl KnownBackups {

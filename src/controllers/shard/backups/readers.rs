@@ -11,8 +11,8 @@ use multigres_crds::v1alpha1::{MultiShard, RestoreRepository};
 use multigres_planner::upkeep::restore::{awaits, may_read};
 use tokio::time::timeout;
 
-use crate::controllers::shard::restore::source_names;
-use crate::controllers::shard::{Context, job_message};
+use crate::controllers::shard::Context;
+use crate::controllers::shard::restore::{job_message, source_names};
 use crate::observe::ObjectKey;
 
 /// Seconds without output after which an overdue Job counts as stuck.

@@ -15,7 +15,8 @@ use multigres_planner::shard::BackupRequest;
 
 use super::schedules::{schedules, time};
 use super::{archive, is_moving, recorded, stranger};
-use crate::controllers::shard::{Context, drill};
+use crate::controllers::shard::Context;
+use crate::controllers::shard::restore::drill;
 use crate::events::EventReason;
 use crate::metrics::ShardGauges;
 use crate::status::ConditionState;
@@ -34,8 +35,10 @@ pub async fn announce(shard: &MultiShard, cx: &Context, current: &ConditionState
     let status = shard.status.as_ref();
     let recorded = status.and_then(|status| condition(&status.conditions, BACKED_UP));
     let recorded = recorded.map(|recorded| recorded.reason.as_str());
-    let is_news =
-        cx.memory.with(shard, |known| known.backed_up.is_news(recorded, Some(current.reason.as_str())));
+    let is_news = cx
+        .memory
+        .backups
+        .known(shard, |known| known.backed_up.is_news(recorded, Some(current.reason.as_str())));
     let reason = match current.reason {
         Reason::ArchiveFailing => EventReason::ArchiveFailing,
         Reason::BackupStale => EventReason::BackupStale,
@@ -92,7 +95,7 @@ pub fn report(
     let overdue = next_scheduled.filter(|next| *next <= now);
     let (written, schedules): (Vec<_>, Vec<_>) = schedules(shard).into_iter().unzip();
     let has_drills = shard.spec.backup.drill.is_some();
-    let refused_drill = cx.memory.with(shard, |known| known.drill_refusal.clone()).filter(|_| has_drills);
+    let refused_drill = drill::refusal(shard, cx).filter(|_| has_drills);
     let health = Health {
         backups: &status,
         schedules: &schedules,

@@ -9,6 +9,8 @@ use multigres_planner::shard::{Outdated, Pod, Pool};
 use crate::build::Manifest;
 use crate::build::reload::Configuration;
 use crate::controllers::shard::Context;
+use crate::controllers::shard::instances::joined;
+use crate::controllers::shard::logins::superuser;
 use crate::observe::{Instance, ObjectKey, Observed};
 
 /// The pools and pods of a shard.
@@ -25,8 +27,13 @@ pub struct Instances {
 }
 
 impl Instances {
-    /// Collects the pools and pods of a shard.
-    pub fn of(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> Self {
+    /// Collects the pools and pods of a shard. `wanted` is the configuration of its spec.
+    pub fn of(
+        shard: &MultiShard,
+        cx: &Context,
+        manifests: &[Manifest],
+        wanted: Option<&Configuration>,
+    ) -> Self {
         let (names, mut instances) = (shard.spec.names(), Self::default());
         let key = |pool: &str| ObjectKey::new("StatefulSet", shard.namespace_str(), &names.pool(pool));
         for pool in &shard.spec.pools {
@@ -49,15 +56,14 @@ impl Instances {
                 instances.add_leftover(&names, pool, Some(set.workload.desired));
             }
         }
-        let recorded = || shard.status.as_ref()?.password_version.clone();
-        let password = cx.memory.with(shard, |known| known.password.version.clone()).or_else(recorded);
+        let password = superuser::password_version(shard, cx);
         // A root changes if a cluster is corrected before it has data.
         let root = &shard.spec.global_topology.root_path;
         let is_former_root = |other: &String| other != root && *other != names::readers_root(root);
         let labeled = cx.objects.labeled(shard.namespace_str(), "Pod", &Labels::of_shard(&names).selector());
         let is_applied =
             shard.status.as_ref().and_then(|status| status.observed_generation) == shard.metadata.generation;
-        let wanted = Configuration::of(&shard.spec).filter(|_| is_applied && !shard.spec.paused);
+        let wanted = wanted.filter(|_| is_applied && !shard.spec.paused);
         for (name, observed) in &labeled {
             let Some((mut pod, instance)) = instance(&names, &name.name, observed) else { continue };
             // If the StatefulSet of a pool is gone, its pods may still exist.
@@ -74,16 +80,16 @@ impl Instances {
                     Some((name, instance.images.get(name).filter(|runs| *runs != image)?))
                 })
                 .collect();
-            let loaded = cx.memory.with(shard, |known| known.inspected.configuration(&pod).cloned());
+            let loaded = cx.memory.with(shard, |known| known.inspection.configuration(&pod).cloned());
             // Its server may have started with the ConfigMap of another template.
             let needs_restart =
-                loaded.zip(wanted.as_ref()).is_some_and(|(loaded, wanted)| wanted.needs_restart(&loaded));
+                loaded.zip(wanted).is_some_and(|(loaded, wanted)| wanted.needs_restart(&loaded));
             if revision.is_some() && (observed.revision != revision || needs_restart) {
                 pod.outdated = Some(Outdated::Template);
             } else if let Some((name, _)) = others.iter().find(|(name, _)| instance.edited.contains(*name)) {
                 pod.outdated = Some(Outdated::Image((*name).to_owned()));
             } else if observed.has_label(labels::POOLER_ROLE, "true")
-                && cx.memory.with(shard, |known| known.joined.awaits_role(&pod.uid))
+                && joined::awaits_role(shard, cx, &pod.uid)
             {
                 pod.outdated = Some(Outdated::Role);
             } else if revision.is_some() {

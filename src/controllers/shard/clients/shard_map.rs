@@ -5,9 +5,9 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_crds::{labels, names};
 
-use super::Context;
 use crate::controllers::child::secrets::other_shards;
 use crate::controllers::child::wanted::Wanted;
+use crate::controllers::shard::Context;
 use crate::observe::ObjectKey;
 
 /// Leaves the ConfigMap with the shard map to its owner until the next leading shard takes it. Pods of applications

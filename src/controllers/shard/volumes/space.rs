@@ -8,7 +8,7 @@ use multigres_crds::v1alpha1::{MultiShard, VolumeUse};
 use multigres_planner::shard::ShardState;
 use multigres_planner::{Moment, Reason};
 
-use super::Context;
+use crate::controllers::shard::Context;
 use crate::status::Trouble;
 use crate::status::space::Usage;
 use crate::topology::{Access, HiddenFault, Inspection, Measurement, PoolerId};
@@ -19,34 +19,27 @@ const INTERVAL: Duration = Duration::from_mins(1);
 const OUTDATED: Duration = Duration::from_mins(3);
 /// Time for which a volume counts as busy after it has got that much WAL.
 const BUSY: Duration = Duration::from_secs(15);
-
-/// The last measurement of each instance, by the name of its pod.
-pub type Readings = BTreeMap<String, Reading>;
+/// Percentage of use from which a volume is watched closely.
+const WATCHED: i64 = 60;
 
 /// A measurement of an instance.
 #[derive(Clone, Default)]
 pub struct Reading {
-    at: Moment,
+    pub(super) at: Moment,
     /// The position of its WAL.
     position: i64,
-    /// True if WAL made it due.
+    /// True if much new WAL was the reason for the measurement.
     is_busy: bool,
     /// Its data volume.
-    pub data: Usage,
+    pub(super) data: Usage,
     /// The backup volume, if that may grow and the instance is the primary.
-    pub backups: Option<Usage>,
+    pub(super) backups: Option<Usage>,
 }
 
-impl Reading {
-    /// Takes the measurement that a starting server has left in the log. What has held WAL still does.
-    pub fn note_start(&mut self, data: &Usage, at: Moment) {
-        (self.at, self.data.size, self.data.used) = (at, data.size, data.used);
-    }
-
-    /// True if the data volume may reach its threshold, and fill up, between two ordinary polls.
-    pub fn is_urgent(&self, now: Moment) -> bool {
-        self.is_busy && now.since(self.at) < BUSY && self.data.percent() >= 60
-    }
+/// True if a data volume may reach its threshold, and fill up, between two ordinary polls.
+pub fn fills_quickly(shard: &MultiShard, cx: &Context, now: Moment) -> bool {
+    let is_urgent = |it: &Reading| it.is_busy && now.since(it.at) < BUSY && it.data.percent() >= WATCHED;
+    cx.memory.with(shard, |known| known.volumes.readings.values().any(is_urgent))
 }
 
 /// Measures an instance if that is due. Returns true if a volume is or was so full that a pass should see it at once.
@@ -57,7 +50,8 @@ pub async fn measure(
     (pod, id): (&str, &PoolerId),
     &Inspection { position, is_primary, .. }: &Inspection,
 ) -> bool {
-    let (last, now) = (cx.memory.with(shard, |known| known.space.get(pod).cloned()), cx.clock.moment());
+    let (last, now) =
+        (cx.memory.with(shard, |known| known.volumes.readings.get(pod).cloned()), cx.clock.moment());
     let is_busy = last.as_ref().is_some_and(|last| position - last.position > last.data.size / 100);
     if !is_busy && last.as_ref().is_some_and(|last| now.since(last.at) < INTERVAL && !last.data.is_full()) {
         return false;
@@ -76,25 +70,28 @@ pub async fn measure(
     let reading = Reading { at: now, position, is_busy, data, backups: volumes.next().flatten() };
     let fullest = |it: &Reading| it.backups.iter().chain([&it.data]).map(Usage::percent).max();
     let (was, is) = (last.as_ref().and_then(fullest), fullest(&reading));
-    cx.memory.with(shard, |known| known.space.insert(pod.to_owned(), reading));
-    was != is && was.max(is) >= Some(60)
+    cx.memory.with(shard, |known| known.volumes.readings.insert(pod.to_owned(), reading));
+    was != is && was.max(is) >= Some(WATCHED)
 }
 
-/// Forgets old measurements, and tells the planner which volumes are full. PostgreSQL may refuse each login for that reason.
+/// Forgets old measurements, and tells the planner which volumes are full. A volume on which PostgreSQL refuses each login
+/// cannot be measured, and counts as full.
 pub fn note(shard: &MultiShard, cx: &Context, state: &ShardState) {
     cx.memory.with(shard, |known| {
         known
-            .space
+            .volumes
+            .readings
             .retain(|pod, reading| state.now.since(reading.at) < OUTDATED && state.living(pod).is_some());
         for (pod, member) in &state.roles.members {
             if member.hidden_fault == Some(HiddenFault::FullVolume) {
-                let size = || shard.status.as_ref()?.volumes.get(pod).map(|volume| volume.size_bytes);
-                let reading = known.space.entry(pod.clone()).or_default();
-                let size = Some(reading.data.size).filter(|size| *size > 0).or_else(size).unwrap_or_default();
-                (reading.at, reading.data.size, reading.data.used) = (state.now, size, size);
+                let measured =
+                    known.volumes.readings.get(pod).map(|it| it.data.size).filter(|size| *size > 0);
+                let recorded = || shard.status.as_ref()?.volumes.get(pod).map(|volume| volume.size_bytes);
+                let size = measured.or_else(recorded).unwrap_or_default();
+                known.volumes.note_use(pod, size, size, state.now);
             }
         }
-        let full = known.space.iter().filter(|(_, reading)| reading.data.is_full());
+        let full = known.volumes.readings.iter().filter(|(_, reading)| reading.data.is_full());
         known.planner.note_full_volumes(full.map(|(pod, _)| pod.clone()).collect());
     });
 }
@@ -106,7 +103,7 @@ pub fn report(
     state: &ShardState,
     may_grow: bool,
 ) -> (BTreeMap<String, VolumeUse>, Option<Trouble>) {
-    let readings = cx.memory.with(shard, |known| known.space.clone());
+    let readings = cx.memory.with(shard, |known| known.volumes.readings.clone());
     let usages = readings.into_iter().map(|(pod, reading)| (pod, reading.data));
     let usages: BTreeMap<String, Usage> = usages.collect();
     let shown = |pod: String| {

@@ -13,9 +13,10 @@ use multigres_planner::Reason;
 use multigres_planner::upkeep::JobRun;
 use multigres_planner::upkeep::drill::{DrillStep, is_stuck, step};
 
-use super::{Context, job_message};
+use super::job_message;
 use crate::build::{Manifest, restore};
 use crate::controllers::child::wanted::{Wanted, missing};
+use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -35,8 +36,7 @@ pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<
     let run = job.as_ref().map(|job| job.job.as_deref().copied().unwrap_or_default());
     let last = self::last(shard, cx).map(|drill| drill.time.0);
     // If the first drill could not start, it stays due, also after a restart of the operator.
-    let is_refused = cx.memory.with(shard, |known| known.drill_refusal.is_some());
-    let last = last.or_else(|| (is_refused || has_failed(shard)).then_some(made.0));
+    let last = last.or_else(|| (refusal(shard, cx).is_some() || has_failed(shard)).then_some(made.0));
     let step = step(&schedule, last, made.0, run, cx.clock.now().0);
     if step != DrillStep::Remove {
         wanted.kept.push(key.clone());
@@ -60,7 +60,12 @@ pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<
 /// have been ahead.
 pub fn last(shard: &MultiShard, cx: &Context) -> Option<DrillStatus> {
     let recorded = || shard.status.as_ref()?.backup.as_ref()?.last_drill.clone();
-    cx.memory.with(shard, |known| known.drill.clone()).or_else(recorded)
+    cx.memory.with(shard, |known| known.restore.drill.clone()).or_else(recorded)
+}
+
+/// The reason why the API server refuses the objects of a drill that is due.
+pub fn refusal(shard: &MultiShard, cx: &Context) -> Option<String> {
+    cx.memory.with(shard, |known| known.restore.drill_refusal.clone())
 }
 
 /// True if the status says that a drill has failed or could not start.
@@ -77,8 +82,9 @@ pub async fn note_attempt(shard: &MultiShard, cx: &Context, troubles: &[Trouble]
     if refusal.is_none() && !troubles.is_empty() {
         return;
     }
-    let is_news =
-        cx.memory.with(shard, |known| mem::replace(&mut known.drill_refusal, refusal.clone()).is_none());
+    let is_news = cx
+        .memory
+        .with(shard, |known| mem::replace(&mut known.restore.drill_refusal, refusal.clone()).is_none());
     if let Some(why) = refusal.filter(|_| is_news) {
         let note = format!("A drill is due but cannot start: {why}");
         cx.events.warning(&shard.object_ref(&()), EventReason::DrillFailed, note).await;
@@ -116,5 +122,5 @@ async fn publish(shard: &MultiShard, cx: &Context, key: &ObjectKey, run: JobRun)
             cx.events.warning(&about, EventReason::DrillFailed, note).await;
         }
     }
-    cx.memory.with(shard, |known| known.drill = Some(drill));
+    cx.memory.with(shard, |known| known.restore.drill = Some(drill));
 }

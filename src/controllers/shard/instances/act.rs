@@ -8,18 +8,19 @@ use kube::api::{Api, ApiResource, DeleteParams, Preconditions};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, Retention};
 use multigres_planner::Reason;
-use multigres_planner::shard::{Action, Cause, Departure, Outcome, ShardState};
+use multigres_planner::shard::{Action, Cause, Departure, Outcome, Plan, ShardState};
 use multigres_planner::times::HURRIED_CHECKPOINT;
 use tokio::time::sleep;
 
-use super::memory::Task;
-use super::observe::Seen;
-use super::superuser::{self, Review};
 use super::task::Running;
-use super::{Context, backups, failover, routes, work};
+use super::{Task, failover, long_steps};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, topology, volumes};
+use crate::controllers::shard::clients::routes;
+use crate::controllers::shard::logins::superuser::{self, Review};
+use crate::controllers::shard::observe::Seen;
+use crate::controllers::shard::{Context, backups};
 use crate::events::EventReason;
 use crate::metrics::RepairKind;
 use crate::observe::ObjectKey;
@@ -30,17 +31,24 @@ use crate::topology::{Access, HandoverOrder, POSTPONED, PoolerId};
 /// first request must have it, because a kubelet that has begun to stop a container keeps its time.
 const DEADLOCKED_GRACE: u32 = 1;
 
-/// Takes an action, and tells the planner its outcome. Returns true if it was done. The status shows why a step of a
-/// rollout failed. A repair is only tried again.
+/// Takes the action of a plan, and tells the planner its outcome. Returns true if it was done. The status shows why a step
+/// of a rollout failed. A repair is only tried again.
 pub async fn attempt(
     shard: &MultiShard,
     cx: &Context,
     pass: &mut Pass<'_>,
     seen: &mut Seen,
-    action: Option<&Action>,
+    plan: &Plan,
 ) -> bool {
-    let Some(action) = action else { return false };
+    let Some(action) = &plan.decision.action else { return false };
     let actor = Actor { shard, cx, state: &seen.state };
+    if let Some(slots) = &plan.lost_slots {
+        let pod = &slots.pod;
+        let note = format!(
+            "Pod {pod} becomes the primary without a copy of {slots}; their consumers must start anew"
+        );
+        actor.warn(EventReason::SlotDropped, note).await;
+    }
     let result =
         if pass.has_failed() { Ok(Outcome::Failed) } else { actor.take(action, &mut seen.password).await };
     let outcome = result.clone().unwrap_or(Outcome::Failed);
@@ -230,7 +238,7 @@ impl Actor<'_> {
                     cx.events.of_pod(&about, &pod, EventReason::InstanceRewound, note).await;
                 }
                 Err(error) if is_supported => {
-                    work::explain_rewind(&shard, &cx, &pod, error.to_string()).await;
+                    long_steps::explain_rewind(&shard, &cx, &pod, error.to_string()).await;
                 }
                 Err(_) => {}
             }
@@ -340,7 +348,7 @@ mod tests {
     #[test]
     fn no_other_controller_disrupts_instances() {
         crate::sources::each(|name, text| {
-            if name.starts_with("src/controllers") && name != "src/controllers/shard/act.rs" {
+            if name.starts_with("src/controllers") && name != "src/controllers/shard/instances/act.rs" {
                 for call in [
                     "evict(",
                     "remove_from_cohort(",

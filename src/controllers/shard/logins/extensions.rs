@@ -12,13 +12,14 @@ use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
 use serde::de::DeserializeOwned;
 
-use super::Context;
 use crate::controllers::child::topology;
+use crate::controllers::shard::Context;
+use crate::controllers::shard::instances::joined;
 use crate::status::Trouble;
 
 /// Interval at which PostgreSQL is asked again, although the spec and the primary's pod are the same.
 const CHECK_INTERVAL: Duration = Duration::from_mins(1);
-/// The same for the extensions of further databases, which cost a session each, if all was right.
+/// That interval for further databases in which all was right. Each of them costs a session.
 const FURTHER_INTERVAL: Duration = Duration::from_mins(10);
 /// Time after which the remaining statements wait for the next pass, so that they do not delay a failover.
 const BUDGET: Duration = Duration::from_secs(3);
@@ -51,7 +52,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opti
     if shard.spec.extensions.is_empty() && shard.spec.further_databases.is_empty() {
         return None;
     }
-    let last = cx.memory.with(shard, |known| known.extensions.clone());
+    let last = cx.memory.with(shard, |known| known.logins.extensions.clone());
     let Some(primary) = state.writable_primary() else { return last?.trouble };
     let of = Subject {
         extensions: shard.spec.extensions.clone(),
@@ -60,9 +61,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opti
         primary_uid: primary.uid.clone(),
         are_pods_current: !state.has_work(),
         is_guarded: shard.spec.further_databases.is_empty()
-            || cx
-                .memory
-                .with(shard, |known| is_guarded(primary, &state.pods, |uid| known.joined.uses_role(uid))),
+            || is_guarded(primary, &state.pods, |uid| joined::uses_role(shard, cx, uid)),
     };
     let last = last.filter(|last| last.of == of);
     if let Some(last) = last.as_ref().filter(|last| state.now.since(last.at) < CHECK_INTERVAL) {
@@ -79,7 +78,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opti
         ids: check.ids,
         trouble,
     });
-    cx.memory.with(shard, |known| known.extensions = checked);
+    cx.memory.with(shard, |known| known.logins.extensions = checked);
     result.unwrap_or_else(Some)
 }
 

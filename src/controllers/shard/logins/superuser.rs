@@ -17,11 +17,12 @@ use serde_json::{Value, json};
 
 use self::change::Change;
 use self::review::{Finding, has_database_labels, key_unreadable};
-use super::Context;
 use crate::api_error;
 use crate::apply::{ApplyError, OwnerReference, patch_params, post_params};
 use crate::build::{Manifest, Ownership, secrets};
 use crate::controllers::child::secrets::{publish, random_password, unreadable};
+use crate::controllers::shard::Context;
+use crate::controllers::shard::clients::certificates;
 use crate::events::EventReason;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
@@ -61,7 +62,7 @@ pub async fn ensure(
     };
     let is_in_doubt = trouble.is_some() && !matches!(review.finding, Finding::Absent(_));
     if is_in_doubt {
-        cx.memory.with(shard, |known| known.password.forget());
+        cx.memory.with(shard, |known| known.logins.superuser.forget());
     }
     troubles.extend(trouble);
     if has_clients && (told.is_some() || !shard.spec.password.generated) {
@@ -71,7 +72,7 @@ pub async fn ensure(
         troubles.extend(update_owner(shard, cx, &owner, secret).await);
     }
     if has_clients && review.digest.is_some() && troubles.len() == before {
-        cx.memory.with(shard, |known| known.password.digest = review.digest);
+        cx.memory.with(shard, |known| known.logins.superuser.digest = review.digest);
     }
     // Without a password, a shard continues but does not start. Its new volumes would look like data whose password is
     // lost, even after the volumes of an earlier database are gone.
@@ -80,6 +81,12 @@ pub async fn ensure(
         Finding::Restore(_) | Finding::Unusable(_) => !is_in_doubt || has_started(shard, cx, pods),
         _ => true,
     }
+}
+
+/// The version of the password Secret that the pod templates must have, if the password was ever changed.
+pub fn password_version(shard: &MultiShard, cx: &Context) -> Option<String> {
+    let recorded = || shard.status.as_ref()?.password_version.clone();
+    cx.memory.with(shard, |known| known.logins.superuser.version.clone()).or_else(recorded)
 }
 
 fn either(result: Result<String, Trouble>) -> (Option<String>, Option<Trouble>) {
@@ -95,7 +102,7 @@ pub async fn apply_change(shard: &MultiShard, cx: &Context, review: &mut Review)
     let Change::Possible(password) = state.clone() else { return Outcome::Failed };
     match change::apply(shard, cx, secret, &password).await {
         Ok(true) => {
-            cx.memory.with(shard, |known| known.password.record_right(&password));
+            cx.memory.with(shard, |known| known.logins.superuser.record_right(&password));
             review.finding = Finding::Right(password);
         }
         Ok(false) => {}
@@ -118,7 +125,7 @@ fn has_started(shard: &MultiShard, cx: &Context, pods: &[(ObjectKey, Observed)])
 async fn connection(shard: &MultiShard, cx: &Context, password: Option<&str>) -> Option<Trouble> {
     let record = shard.spec.database_record.as_ref()?;
     let (password, authority) =
-        (password.filter(|_| shard.spec.password.generated), cx.memory.authority(shard));
+        (password.filter(|_| shard.spec.password.generated), certificates::authority(shard, cx));
     publish(shard, cx, &secrets::connection(shard, record, password, authority.as_deref())).await
 }
 
@@ -162,7 +169,7 @@ async fn create(
     if let Some(trouble) = change::unusable(shard, &password) {
         return Err(trouble);
     }
-    cx.memory.with(shard, |known| known.password.record_right(&password));
+    cx.memory.with(shard, |known| known.logins.superuser.record_right(&password));
     Ok(password)
 }
 

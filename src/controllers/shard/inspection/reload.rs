@@ -11,11 +11,12 @@ use multigres_planner::shard::ShardState;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::shorten;
 
-use super::Context;
+use super::Inspector;
 use crate::build::Manifest;
 use crate::build::reload::{Configuration, keep_files};
+use crate::controllers::shard::Context;
 use crate::status::Trouble;
-use crate::topology::{Access, Inspection, NotReloaded, Roles};
+use crate::topology::{Inspection, NotReloaded, Roles};
 
 /// Time after which a refused configuration is tried again, because the cause may be in the database.
 const RETRY: Duration = Duration::from_mins(1);
@@ -34,9 +35,9 @@ pub struct Failure {
 pub struct Progress {
     /// The digest that all instances were last seen with.
     pub confirmed: Option<String>,
-    /// Says which instance may lack the wanted one.
+    /// Reason and message if an instance may lack the wanted configuration.
     pub awaits: Option<(Reason, String)>,
-    /// Says what an instance refuses.
+    /// The problem of an instance that refuses the configuration.
     pub refusal: Option<Trouble>,
     /// True if nothing is known to keep the instances from reloading.
     pub is_imminent: bool,
@@ -56,15 +57,13 @@ fn order<'r>(
     standbys.chain(may_follow.then_some(primary)).filter(lacks).collect()
 }
 
-/// Reloads what the `answers` lack, and corrects them. Returns true if a failure has begun or ended.
-pub async fn run(
-    shard: &MultiShard,
-    cx: &Context,
-    (global, roles): (&Access, &Roles),
+/// Reloads the instances whose `answers` show another configuration, and updates these. Returns true if a failure has begun or ended.
+pub(super) async fn run(
+    Inspector { shard, cx, roles, global }: &Inspector<'_>,
+    wanted: &Configuration,
     answers: &mut BTreeMap<String, Inspection>,
 ) -> bool {
-    let Some(wanted) = Configuration::of(&shard.spec).filter(|_| !shard.spec.paused) else { return false };
-    let before = cx.memory.with(shard, |known| known.failed_reload.clone());
+    let before = cx.memory.with(shard, |known| known.inspection.failed_reload.clone());
     let is_refused = |failure: &Failure| {
         failure.digest == wanted.digest
             && matches!(failure.why, NotReloaded::Refused(_))
@@ -74,33 +73,39 @@ pub async fn run(
         return false;
     }
     let mut failure = None;
-    for pod in order(roles, &wanted, |pod| answers.get(pod)?.configuration.clone()) {
+    for pod in order(roles, wanted, |pod| answers.get(pod)?.configuration.clone()) {
         if cx.memory.hands_over(shard) {
             break;
         }
-        if let Err(why) = global.reload(&roles.members[pod].id, &wanted).await {
-            failure = Some(Failure { digest: wanted.digest, at: cx.clock.moment(), pod: pod.clone(), why });
+        if let Err(why) = global.reload(&roles.members[pod].id, wanted).await {
+            failure =
+                Some(Failure { digest: wanted.digest.clone(), at: cx.clock.moment(), pod: pod.clone(), why });
             break;
         }
         tracing::info!(pod, "reloaded its configuration");
         answers.entry(pod.clone()).or_default().configuration = Some(wanted.digest.clone());
     }
     let is_news = failure.is_some() != before.is_some();
-    cx.memory.with(shard, |known| known.failed_reload = failure);
+    cx.memory.with(shard, |known| known.inspection.failed_reload = failure);
     is_news
 }
 
 /// Keeps a change out of the ConfigMap until an instance has taken it, because new pods, rewinds and Jobs read that.
-pub async fn hold_unproven(shard: &MultiShard, cx: &Context, state: &ShardState, manifests: &mut [Manifest]) {
+pub async fn hold_unproven(
+    shard: &MultiShard,
+    cx: &Context,
+    state: &ShardState,
+    wanted: Option<&Configuration>,
+    manifests: &mut [Manifest],
+) {
     let confirmed = shard.status.as_ref().and_then(|status| status.configuration.as_ref());
-    let wanted =
-        Configuration::of(&shard.spec).filter(|wanted| confirmed.is_some_and(|it| wanted.reloads(it)));
-    let Some(wanted) = wanted else { return };
+    let Some(wanted) = wanted.filter(|wanted| confirmed.is_some_and(|it| wanted.reloads(it))) else { return };
     let is_unproven = cx.memory.with(shard, |known| {
-        let has_failed = known.failed_reload.as_ref().is_some_and(|failure| failure.digest == wanted.digest);
+        let has_failed =
+            known.inspection.failed_reload.as_ref().is_some_and(|failure| failure.digest == wanted.digest);
         // Without a primary, the change may be what lets one start.
         (has_failed || state.roles.is_led())
-            && state.pods.iter().all(|pod| known.inspected.configuration(pod) != Some(&wanted.digest))
+            && state.pods.iter().all(|pod| known.inspection.configuration(pod) != Some(&wanted.digest))
     });
     let maps: Api<ConfigMap> = Api::namespaced(cx.client.clone(), shard.namespace_str());
     if is_unproven && let Ok(existing) = maps.get(&shard.spec.names().pg_hba()).await {
@@ -113,21 +118,23 @@ pub fn progress(
     shard: &MultiShard,
     cx: &Context,
     state: &ShardState,
+    wanted: &Configuration,
     answers: &BTreeMap<String, Inspection>,
 ) -> Progress {
-    let Some(wanted) = Configuration::of(&shard.spec) else { return Progress::default() };
     let confirmed = shard.status.as_ref().and_then(|status| status.configuration.clone());
     let loaded = |pod: &str| answers.get(pod)?.configuration.as_ref();
     if !state.pods.is_empty() && state.pods.iter().all(|pod| loaded(&pod.name) == Some(&wanted.digest)) {
-        return Progress { confirmed: Some(wanted.digest), ..Progress::default() };
+        return Progress { confirmed: Some(wanted.digest.clone()), ..Progress::default() };
     }
     // After a restart of the operator, only the status tells that the spec has changed.
     let lacks = |pod: &&String| loaded(pod).or(confirmed.as_ref()).is_some_and(|it| *it != wanted.digest);
     let Some(pod) = state.pods.iter().map(|pod| &pod.name).find(lacks) else {
         return Progress { confirmed, ..Progress::default() };
     };
-    let failure =
-        cx.memory.with(shard, |known| known.failed_reload.clone()).filter(|it| it.digest == wanted.digest);
+    let failure = cx
+        .memory
+        .with(shard, |known| known.inspection.failed_reload.clone())
+        .filter(|it| it.digest == wanted.digest);
     let is_imminent = failure.is_none()
         && !state.is_paused
         && state.roles.is_led()

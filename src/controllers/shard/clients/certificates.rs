@@ -6,11 +6,11 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
 
-use super::Context;
 use crate::apply::{Outcome, OwnerReference};
 use crate::build::{direct, pgbackrest, secrets as manifests};
 use crate::controllers::child::certificates::{check_clock, data, interval};
 use crate::controllers::child::secrets;
+use crate::controllers::shard::Context;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 
@@ -27,7 +27,7 @@ pub async fn ensure(shard: &MultiShard, cx: &Context) -> Vec<Trouble> {
     if shard.spec.has_issued_certificate() {
         let note = |data: &SecretData| {
             let authority = data.get("ca.crt").and_then(|pem| String::from_utf8(pem.clone()).ok());
-            cx.memory.with(shard, |known| known.authority = authority);
+            cx.memory.with(shard, |known| known.clients.authority = authority);
         };
         let peers = direct::peers(shard, &cx.environment);
         troubles.extend(renew(shard, cx, names.server_tls(), &peers, note).await.err());
@@ -35,9 +35,16 @@ pub async fn ensure(shard: &MultiShard, cx: &Context) -> Vec<Trouble> {
     troubles
 }
 
+/// The authority of the certificate that the operator has issued for the direct clients of a shard.
+pub fn authority(shard: &MultiShard, cx: &Context) -> Option<String> {
+    cx.memory
+        .with(shard, |known| known.clients.authority.clone())
+        .filter(|_| shard.spec.has_issued_certificate())
+}
+
 /// True if connection Secrets must not be written now, because they would lose their `ca.crt`.
 pub fn lacks_authority(shard: &MultiShard, cx: &Context) -> bool {
-    shard.spec.has_issued_certificate() && cx.memory.authority(shard).is_none()
+    shard.spec.has_issued_certificate() && authority(shard, cx).is_none()
 }
 
 /// Checks the Secret with a name if that is due. `note` gets each content that the API server is known to have.
@@ -49,7 +56,7 @@ async fn renew(
     note: impl Fn(&SecretData),
 ) -> Result<(), Trouble> {
     let (owner, now) = (OwnerReference::to(shard), cx.clock.moment());
-    let checked = cx.memory.with(shard, |known| known.certificates_checked.get(&name).copied());
+    let checked = cx.memory.with(shard, |known| known.clients.certificates_checked.get(&name).copied());
     if !now.is_due(checked, interval(cx, &owner, &ObjectKey::new("Secret", shard.namespace_str(), &name))) {
         return Ok(());
     }
@@ -68,6 +75,6 @@ async fn renew(
         tracing::info!(secret = name, "wrote the certificates of a shard's instances");
     }
     note(&data);
-    cx.memory.with(shard, |known| known.certificates_checked.insert(name, now));
+    cx.memory.with(shard, |known| known.clients.certificates_checked.insert(name, now));
     Ok(())
 }

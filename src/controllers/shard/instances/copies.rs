@@ -12,7 +12,8 @@ use multigres_crds::v1alpha1::{CopyProgress, MultiShard};
 use multigres_planner::shard::Work;
 use tokio::time::timeout;
 
-use crate::controllers::shard::{Context, job_message};
+use crate::controllers::shard::Context;
+use crate::controllers::shard::restore::job_message;
 use crate::observe::{COPY_DATA, ObjectKey, Observed};
 use crate::status::progress;
 
@@ -30,7 +31,7 @@ pub async fn observe(
 ) -> Option<BTreeMap<String, CopyProgress>> {
     let instances = pods.iter().filter(|(_, pod)| pod.instance.as_ref().is_some_and(|pod| pod.is_copying));
     let mut containers: Vec<_> = instances.map(|(key, _)| (key.name.to_string(), COPY_DATA)).collect();
-    let (now, last) = (cx.clock.moment(), cx.memory.with(shard, |known| known.copies.take()));
+    let (now, last) = (cx.clock.moment(), cx.memory.with(shard, |known| known.instances.copies.take()));
     if containers.is_empty() && !is_restoring {
         return None;
     }
@@ -47,7 +48,7 @@ pub async fn observe(
         (at, copies) = (now, join_all(readings).await.into_iter().flatten().collect());
     }
     cx.memory.with(shard, |known| {
-        known.copies = Some((at, copies.clone()));
+        known.instances.copies = Some((at, copies.clone()));
         for (pod, copy) in pods.iter().filter_map(|(key, pod)| Some((pod, copies.get(&*key.name)?))) {
             known.planner.note_work(&pod.uid, Work::Measured { step: 0, mark: copy.bytes }, at);
         }

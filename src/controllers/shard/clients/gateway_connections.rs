@@ -4,7 +4,7 @@
 //! use them until the kernel gives up, after about 15 minutes, and could not reach the pooler even as the primary.
 //! A new connection also ends the pauses of up to two minutes between their attempts to reach it.
 //!
-//! The same ends the statements in a deposed primary. They wait for standbys, and its pooler can deadlock while it waits for them.
+//! Dropping the connections also ends the statements in a deposed primary. They wait for standbys, and its pooler can deadlock while it waits for them.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -15,13 +15,13 @@ use multigres_crds::labels::{self, Component};
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::{PoolerState, Roles};
 
-use super::Context;
 use crate::build::ports::GATEWAY_POSTGRES;
 use crate::controllers::child::{pods, topology};
+use crate::controllers::shard::Context;
 use crate::observe::ObjectKey;
 use crate::topology::Error;
 
-/// Number of passes in which the gateways are told about a loss. One whose member of etcd has died with the same node hears
+/// Number of passes in which the gateways are told about a loss. A gateway whose member of etcd has died with the same node hears
 /// nothing until it has found another.
 const DROPS: usize = 8;
 
@@ -98,13 +98,18 @@ pub async fn gateways(shard: &MultiShard, cx: &Context) -> Result<Vec<SocketAddr
 
 /// Finishes the calls in which an earlier operator has ended.
 async fn tidy(shard: &MultiShard, cx: &Context, roles: &Roles) {
-    if shard.spec.paused || !roles.is_led() || cx.memory.with(shard, |known| known.lost.is_tidy) {
+    if shard.spec.paused
+        || !roles.is_led()
+        || cx.memory.with(shard, |known| known.clients.lost_poolers.is_tidy)
+    {
         return;
     }
     let Ok(global) = topology::of_shard(shard, cx).await else { return };
     let poolers: Vec<_> = roles.members.values().map(|member| &member.id).collect();
     match global.finish_reconnecting(&poolers).await {
-        Ok(()) | Err(Error::Absent) => cx.memory.with(shard, |known| known.lost.is_tidy = true),
+        Ok(()) | Err(Error::Absent) => {
+            cx.memory.with(shard, |known| known.clients.lost_poolers.is_tidy = true);
+        }
         Err(error) => tracing::debug!(%error, "a temporary cell may be left"),
     }
 }
@@ -120,11 +125,13 @@ pub async fn announce(shard: &MultiShard, cx: &Context, roles: &Roles) {
             .filter(|instance| instance.running)?
             .ip
     };
-    let due = cx.memory.with(shard, |known| known.lost.due(roles, address));
+    let due = cx.memory.with(shard, |known| known.clients.lost_poolers.due(roles, address));
     for pod in due.iter().filter(|_| !shard.spec.paused) {
         let Ok(global) = topology::of_shard(shard, cx).await else { return };
         match global.reconnect_gateways(&roles.members[pod].id, gateways(shard, cx)).await {
-            Ok(()) => cx.memory.with(shard, |known| known.lost.note(pod, &roles.members[pod])),
+            Ok(()) => {
+                cx.memory.with(shard, |known| known.clients.lost_poolers.note(pod, &roles.members[pod]));
+            }
             Err(error) => tracing::warn!(%error, pod, "the gateways were not told to connect again"),
         }
     }

@@ -1,17 +1,20 @@
-//! Grows the volumes of a shard before they fill, up to their `growUpTo`. The claims come first. The templates follow once all
-//! have the size, so a StorageClass that cannot expand holds up nothing else.
+//! Grows the volumes of a shard before they fill, up to their `growUpTo`. The claims grow first. The templates follow once all
+//! claims have the size, so a StorageClass that cannot expand holds up nothing else.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use kube::{Resource, ResourceExt};
+use kube::Resource;
 use multigres_crds::kind::StoredObject;
+use multigres_crds::names;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::v1alpha1::{MultiShard, ShardPool, VolumeClaimTemplate};
 use multigres_planner::shard::ShardState;
 
-use super::{Context, recovery, restore};
 use crate::build::{data_claim, data_claim_name};
 use crate::controllers::child::volumes;
+use crate::controllers::shard::Context;
+use crate::controllers::shard::restore::{self, recovery};
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -21,7 +24,7 @@ use crate::status::space::Usage;
 #[derive(Clone, Debug, Default)]
 struct Claim {
     name: String,
-    /// The request in the spec, and that of the claim.
+    /// The request in the spec.
     first: i64,
     requested: i64,
     capacity: i64,
@@ -41,7 +44,7 @@ pub struct Growth {
 }
 
 fn bytes(size: Option<&Quantity>) -> Option<i64> {
-    i64::try_from(size?.value()?.in_thousandths() / 1000).ok()
+    size?.bytes()
 }
 
 fn quantity(bytes: i64) -> Quantity {
@@ -50,7 +53,8 @@ fn quantity(bytes: i64) -> Quantity {
     format!("{}{unit}", bytes >> bits).as_str().into()
 }
 
-/// The claims that should request more, each with its size. All grow together, and to `least`, but each only after its last growth.
+/// The claims that should request more, each with its size. All claims grow together, to `least` or more. A claim that is still
+/// growing waits.
 fn requests(claims: &[Claim], least: i64) -> Vec<(&str, i64)> {
     let wanted = |claim: &Claim| {
         let next = claim.usage.as_ref().and_then(|usage| usage.next_size(claim.capacity));
@@ -77,12 +81,8 @@ fn backup_claim(shard: &MultiShard, cx: &Context) -> Option<Claim> {
 }
 
 /// The shard that a new one is restored from, if it exists.
-fn source(shard: &MultiShard, cx: &Context) -> Option<MultiShard> {
-    let from = shard.spec.restore_from.as_deref().filter(|_| !shard.is_initialized())?;
-    let name = restore::source_names(shard, from).name();
-    let is_it =
-        |other: &MultiShard| other.namespace_str() == shard.namespace_str() && other.name_any() == name;
-    cx.stores.shards.find(is_it).map(|source| MultiShard::clone(&source))
+fn source(shard: &MultiShard, cx: &Context) -> Option<Arc<MultiShard>> {
+    restore::source_shard(shard, cx, shard.spec.restore_from.as_deref().filter(|_| !shard.is_initialized())?)
 }
 
 fn size_of(shard: &MultiShard, pool: &ShardPool) -> Option<i64> {
@@ -98,7 +98,7 @@ pub fn reached(shard: &MultiShard, cx: &Context) -> BTreeMap<String, Quantity> {
         let Some(limit) = bytes(template.grow_up_to.as_ref()) else { continue };
         let set = shard.spec.names().pool(&pool.name);
         let claims = (0..pool.replicas)
-            .filter_map(|at| claim(shard, cx, data_claim_name(&format!("{set}-{at}")), template));
+            .filter_map(|at| claim(shard, cx, data_claim_name(&names::instance(&set, at)), template));
         let own = claims.map(|claim| claim.capacity.min(claim.requested)).min();
         let of_source =
             source(shard, cx).and_then(|it| it.spec.pools.iter().filter_map(|pool| size_of(&it, pool)).max());
@@ -117,7 +117,7 @@ pub fn reached(shard: &MultiShard, cx: &Context) -> BTreeMap<String, Quantity> {
 
 /// Requests larger volumes where they are needed. This needs neither a primary nor a window.
 pub async fn keep_up(shard: &MultiShard, cx: &Context, state: &ShardState) -> Growth {
-    let readings = cx.memory.with(shard, |known| known.space.clone());
+    let readings = cx.memory.with(shard, |known| known.volumes.readings.clone());
     let of_pod = |pod: String| {
         let template = &shard.spec.place_of(&pod)?.0.data_volume_claim_template;
         let usage = readings.get(&pod).map(|reading| reading.data.clone());

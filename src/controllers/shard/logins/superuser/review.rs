@@ -17,6 +17,7 @@ use crate::build::{Build, Manifest};
 use crate::controllers::child::secrets::{may_exist, other_shards, read, secrets_digest};
 use crate::controllers::child::volumes;
 use crate::controllers::shard::Context;
+use crate::controllers::shard::clients::certificates;
 use crate::observe::Observed;
 use crate::status::Trouble;
 
@@ -75,8 +76,8 @@ pub async fn review(shard: &MultiShard, cx: &Context) -> Review {
     let connection = shard.spec.database_record.as_ref().map(|_| shard.spec.published_as().connection());
     let names: Vec<String> =
         [shard.spec.password.secret_key_ref.name.clone()].into_iter().chain(connection).collect();
-    let digest = secrets_digest(shard, cx, cx.memory.authority(shard).as_deref(), &names);
-    if digest.is_some() && cx.memory.with(shard, |known| known.password.digest) == digest {
+    let digest = secrets_digest(shard, cx, certificates::authority(shard, cx).as_deref(), &names);
+    if digest.is_some() && cx.memory.with(shard, |known| known.logins.superuser.digest) == digest {
         return Review::default();
     }
     match generated(shard, cx).await {
@@ -96,7 +97,7 @@ async fn of_user(shard: &MultiShard, cx: &Context) -> Result<Review, Trouble> {
     if is_right(shard, cx, &password) {
         return Ok(Review::default());
     }
-    let is_new = cx.memory.with(shard, |known| known.password.right().is_some());
+    let is_new = cx.memory.with(shard, |known| known.logins.superuser.right().is_some());
     let finding = match ask(shard, cx, &secret, &password, is_new).await {
         None | Some(Change::Done) => right(shard, password),
         Some(change) => Finding::Changed { former: None, change },
@@ -129,7 +130,7 @@ async fn generated(shard: &MultiShard, cx: &Context) -> Result<(Finding, Option<
             if !has_data
                 || (shard.spec.database_record.is_some() && published.as_ref() == Some(password)) =>
         {
-            cx.memory.with(shard, |known| known.password.record_right(password));
+            cx.memory.with(shard, |known| known.logins.superuser.record_right(password));
         }
         (StoredPassword::Password(password), Some(secret), published) => {
             let is_new = published.as_ref().is_some_and(|published| published != password);
@@ -164,13 +165,13 @@ async fn ask(
 ) -> Option<Change> {
     let change = change::review(shard, cx, secret, password, is_new).await;
     if matches!(change, Some(Change::Done)) {
-        cx.memory.with(shard, |known| known.password.record_right(password));
+        cx.memory.with(shard, |known| known.logins.superuser.record_right(password));
     }
     change
 }
 
 fn is_right(shard: &MultiShard, cx: &Context, password: &str) -> bool {
-    cx.memory.with(shard, |known| known.password.right() == Some(password))
+    cx.memory.with(shard, |known| known.logins.superuser.right() == Some(password))
 }
 
 /// The finding about a password against which nothing is known. A user may have created its Secret in advance, with a

@@ -1,7 +1,7 @@
 //! Reads the long steps of instances from their logs. This runs in the background, because the kubelet of a failed primary
 //! must not delay its election.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1;
@@ -11,12 +11,12 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::PoolerState;
-use multigres_planner::shard::{Action, Pod, ShardState, Work};
+use multigres_planner::shard::{Pod, ShardState, Work};
 use multigres_planner::{Moment, Reason};
 use tokio::time::timeout;
 
-use super::Context;
 use crate::controllers::child::topology;
+use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::status::space::Usage;
 use crate::status::work::{self, Step};
@@ -26,25 +26,23 @@ const INTERVAL: Duration = Duration::from_secs(3);
 /// Longest wait for a log.
 const BOUND: Duration = Duration::from_secs(5);
 
-/// The last readings, by the uids of the pods.
-pub type Readings = BTreeMap<String, Reading>;
-
-/// What the log of a pod has said.
+/// The findings in the log of a pod.
 #[derive(Default)]
-pub struct Reading {
+pub struct Log {
     /// Moment at which the last reading ended. None while one runs.
     at: Option<Moment>,
     step: Option<Step>,
     is_read: bool,
-    /// True once an Event has said why it cannot be rewound.
+    /// True once an Event has said why the instance cannot be rewound.
     is_explained: bool,
 }
 
-/// True if an action would end a pod that may be in a long step, as after a restart of the operator.
-pub fn is_premature(shard: &MultiShard, cx: &Context, state: &ShardState, action: &Action) -> bool {
-    let Action::End { uid, .. } = action else { return false };
-    absent(state).any(|(pod, _)| pod.uid == *uid)
-        && !cx.memory.with(shard, |known| known.readings.get(uid).is_some_and(|reading| reading.is_read))
+/// The uids of the pods that may be in a long step of which the planner has not heard yet.
+pub fn unread_logs(shard: &MultiShard, cx: &Context, state: &ShardState) -> BTreeSet<String> {
+    let uids = absent(state).map(|(pod, _)| pod.uid.clone());
+    cx.memory.with(shard, |known| {
+        uids.filter(|uid| !known.instances.logs.get(uid).is_some_and(|log| log.is_read)).collect()
+    })
 }
 
 /// The instances that run, but do not follow.
@@ -58,17 +56,17 @@ fn absent(state: &ShardState) -> impl Iterator<Item = (&Pod, &PoolerState)> {
 pub fn follow(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<(Reason, String)> {
     let (mut due, mut steps) = (Vec::new(), Vec::new());
     cx.memory.with(shard, |known| {
-        let mut before = std::mem::take(&mut known.readings);
+        let mut before = std::mem::take(&mut known.instances.logs);
         for (pod, member) in absent(state) {
             // Most instances follow again before the first reading.
             let mut reading =
-                before.remove(&pod.uid).unwrap_or(Reading { at: Some(state.now), ..Reading::default() });
+                before.remove(&pod.uid).unwrap_or(Log { at: Some(state.now), ..Log::default() });
             if reading.at.take_if(|at| state.now.since(*at) >= INTERVAL).is_some() {
                 due.push((pod.clone(), member.clone()));
             }
             let step = reading.step.as_ref().filter(|_| known.planner.is_working(&pod.uid, state.now));
             steps.extend(step.map(|step| step.of_pod(&pod.name)));
-            known.readings.insert(pod.uid.clone(), reading);
+            known.instances.logs.insert(pod.uid.clone(), reading);
         }
     });
     for (pod, member) in due {
@@ -82,7 +80,7 @@ async fn read(shard: MultiShard, cx: Context, pod: Pod, member: PoolerState) {
     let (step, failure) = (log.as_deref().and_then(Step::read), log.as_deref().and_then(work::unrewindable));
     let recovers = step.is_none() && member.stopped && refuses_logins(&shard, &cx, &member).await;
     let news = cx.memory.with(&shard, |known| {
-        let (reading, now) = (known.readings.get_mut(&pod.uid)?, cx.clock.moment());
+        let (reading, now) = (known.instances.logs.get_mut(&pod.uid)?, cx.clock.moment());
         let work = match &step {
             Some(step) => Work::Measured { step: step.began, mark: step.advanced },
             None if recovers || (log.is_none() && reading.step.is_some() && !pod.terminating) => {
@@ -92,7 +90,7 @@ async fn read(shard: MultiShard, cx: Context, pod: Pod, member: PoolerState) {
         };
         known.planner.note_work(&pod.uid, work, now);
         if let Some(usage) = log.as_deref().and_then(work::space).and_then(Usage::read) {
-            known.space.entry(pod.name.clone()).or_default().note_start(&usage, now);
+            known.volumes.note_use(&pod.name, usage.size, usage.used, now);
         }
         (reading.at, reading.is_read) = (Some(now), true);
         if log.is_some() {
@@ -114,7 +112,7 @@ async fn refuses_logins(shard: &MultiShard, cx: &Context, member: &PoolerState) 
     global.refuses_logins(&member.id).await
 }
 
-/// Reports that a call for a rewind has failed, unless only the wait has ended, and the instance goes on.
+/// Reports that a call for a rewind has failed. Nothing is reported if only the call has timed out, and the rewind goes on.
 pub async fn explain_rewind(shard: &MultiShard, cx: &Context, pod: &str, error: String) {
     let log = log(shard, cx, pod).await.unwrap_or_default();
     let own = work::error_of_rewind(&log);

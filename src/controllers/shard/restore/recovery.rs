@@ -14,12 +14,12 @@ use multigres_crds::v1alpha1::{self, IfExists, MultiShard, RECOVERED};
 use multigres_planner::Reason;
 use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
 
-use super::Context;
-use super::restore::{self, Attempt, RestoreReport};
 use crate::build::job::REQUEST;
 use crate::build::restore::{NO_BACKUPS, recovery};
 use crate::controllers::child::secrets::other_shards;
 use crate::controllers::child::wanted::Wanted;
+use crate::controllers::shard::Context;
+use crate::controllers::shard::restore::{self, Attempt, RestoreReport};
 use crate::status::{ConditionState, Trouble};
 
 /// Time after which a failed Job is repeated.
@@ -202,7 +202,8 @@ mod tests {
     use super::*;
 
     fn shard(group: &str, minute: u8, reason: Option<&str>) -> MultiShard {
-        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
+        let cluster =
+            serde_saphyr::from_str(include_str!("../../../../tests/samples/two-cells.yaml")).unwrap();
         let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
         let time = format!("2026-11-30T02:{minute:02}:00Z");
         shard.spec.table_group = group.to_owned();

@@ -14,12 +14,12 @@ use multigres_planner::Moment;
 use multigres_planner::shard::{PrimaryRoute, ShardState};
 use tokio::time::timeout;
 
-use super::observe::Seen;
-use super::{Context, import};
 use crate::apply::ApplyError;
 use crate::build::routes::{self, NO_POD};
 use crate::controllers::child::topology;
 use crate::controllers::child::wanted::Wanted;
+use crate::controllers::shard::observe::Seen;
+use crate::controllers::shard::{Context, import};
 use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
 use crate::topology::{DirectClients, Roles};
@@ -65,7 +65,7 @@ impl DirectClients for PrimaryService {
 pub fn keep_primary(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
     let key = key(shard);
     let Some(at) = wanted.manifests.iter().position(|manifest| manifest.key() == key) else {
-        cx.memory.with(shard, |known| known.primary_route = None);
+        cx.memory.with(shard, |known| known.clients.primary_route = None);
         return;
     };
     if cx.memory.hands_over(shard) && service(shard, cx).is_some() {
@@ -116,8 +116,8 @@ async fn move_to(shard: &MultiShard, cx: &Context, pod: Option<&str>) -> Result<
         mem::replace(&mut route.pod, pod.map(str::to_owned))
     });
     cx.memory.with(shard, |known| {
-        known.left.extend(former.map(|former| (former, now)));
-        known.left.retain(|left, _| Some(left.as_str()) != pod);
+        known.clients.former_primaries.extend(former.map(|former| (former, now)));
+        known.clients.former_primaries.retain(|left, _| Some(left.as_str()) != pod);
     });
     Ok(())
 }
@@ -125,13 +125,13 @@ async fn move_to(shard: &MultiShard, cx: &Context, pod: Option<&str>) -> Result<
 /// Ends the sessions that have reached a former primary through the Service. If it had restarted as a standby by then, the
 /// pools of clients would keep them, and could never write.
 async fn end_stray_sessions(shard: &MultiShard, cx: &Context, roles: &Roles) {
-    for (pod, left) in cx.memory.with(shard, |known| known.left.clone()) {
+    for (pod, left) in cx.memory.with(shard, |known| known.clients.former_primaries.clone()) {
         if let Some(age) = cx.clock.moment().since(left).checked_sub(PROPAGATION)
             && let Some(member) = roles.members.get(&pod).filter(|member| member.streaming)
             && let Ok(global) = topology::of_shard(shard, cx).await
             && global.end_sessions(&member.id, age).await.is_ok()
         {
-            cx.memory.with(shard, |known| known.left.remove(&pod));
+            cx.memory.with(shard, |known| known.clients.former_primaries.remove(&pod));
         }
     }
 }
@@ -142,8 +142,8 @@ async fn follow_standbys(shard: &MultiShard, cx: &Context, state: &ShardState) -
         cx.objects.get(&key(pod)).is_some_and(|pod| pod.has_label(labels::SERVES_READS, "true"))
     };
     let current: BTreeSet<String> = state.pods.iter().map(|pod| pod.name.clone()).filter(serves).collect();
-    let chosen = cx.memory.with(shard, |known| known.read_routes.choose(state, &current));
-    // New ones come first, so that the Service is not empty in between.
+    let chosen = cx.memory.with(shard, |known| known.clients.read_routes.choose(state, &current));
+    // New pods get the label first, so that the Service is not empty in between.
     for pod in chosen.difference(&current).chain(current.difference(&chosen)) {
         cx.applier.label_pod(&key(pod), labels::SERVES_READS, chosen.contains(pod).then_some("true")).await?;
     }
@@ -155,7 +155,7 @@ fn with_route<T>(shard: &MultiShard, cx: &Context, change: impl FnOnce(&mut Prim
     let named =
         service(shard, cx).and_then(|service| service.labels.get(labels::PRIMARY).map(ToString::to_string));
     let first = PrimaryRoute { pod: named.filter(|pod| pod != NO_POD), ..PrimaryRoute::default() };
-    cx.memory.with(shard, |known| change(known.primary_route.get_or_insert(first)))
+    cx.memory.with(shard, |known| change(known.clients.primary_route.get_or_insert(first)))
 }
 
 /// The Service of the primary, unless another object owns its name.

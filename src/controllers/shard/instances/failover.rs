@@ -5,18 +5,18 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::{Roles, Vacancy};
 
-use super::Context;
-use super::gateway_connections::gateways;
-use super::memory::Task;
-use super::routes::PrimaryService;
+use super::Task;
 use super::task::Running;
 use crate::controllers::child::topology;
+use crate::controllers::shard::Context;
+use crate::controllers::shard::clients::gateway_connections::gateways;
+use crate::controllers::shard::clients::routes::PrimaryService;
 use crate::events::EventReason;
 use crate::metrics::ShardFacts;
 use crate::status::Trouble;
 use crate::topology::ElectionOrder;
 
-/// Holds an election in the background. Without a vacancy, that of the half-promoted pod `to` is repeated.
+/// Holds an election in the background. Without a vacancy, it repeats the election of the half-promoted pod `to`.
 pub async fn elect(
     shard: &MultiShard,
     cx: &Context,
@@ -34,7 +34,7 @@ pub async fn elect(
     cx.memory.tasks.spawn(async move {
         let PrimaryService(shard, cx) = &clients;
         let result = cx.topology.consensus.elect(&global, &shard.spec, &order, &clients).await;
-        // This ends the statements that wait for the lost primary. After a failure, the next pass does it.
+        // Reconnecting ends the statements that wait for the lost primary. After a failure, the next pass does it.
         if let (Ok(Some(_)), Some(lost)) = (&result, lost) {
             drop(global.reconnect_gateways(&lost, gateways(shard, cx)).await);
         }
@@ -56,7 +56,7 @@ async fn announce(shard: &MultiShard, cx: &Context, vacancy: Option<&Vacancy>, t
             format!("The promotion of pod {to} was not finished, so the operator repeats its election");
         return cx.events.warning(&about, EventReason::HandoverFailed, note).await;
     };
-    if cx.memory.with(shard, |known| known.primary.announced.replace(*term)) != Some(*term) {
+    if cx.memory.with(shard, |known| known.instances.announced_term.replace(*term)) != Some(*term) {
         cx.memory.facts.update(shard.uid_str(), ShardFacts::count_failover);
         let note = format!("The operator elects a primary in place of pod {primary}: {failure}");
         tracing::info!(note, "took a step");

@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use multigres_crds::v1alpha1::{COLLATION_CHANGED, MultiShard, PASSWORD_IS_HASH, VERSION_MISMATCH};
-use multigres_planner::logins::is_hash;
 use multigres_planner::shard::ShardState;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
 
-use super::Context;
 use crate::controllers::child::topology;
+use crate::controllers::shard::Context;
 use crate::status::ConditionState;
 use crate::topology::Roles;
 
@@ -20,7 +19,7 @@ const COLLATIONS: &str = "select pg_catalog.json_build_array(datcollversion, act
     where datname operator(pg_catalog.=) pg_catalog.current_database() \
     or pg_catalog.starts_with(pg_catalog.pg_get_userbyid(datdba), 'multigres_owner_') \
     order by datcollversion operator(pg_catalog.=) actual, datname limit 1";
-/// Interval at which they are read again while they differ, or are unknown. Otherwise, only another pod can change them.
+/// Interval at which the versions are read again while they differ, or are unknown. Otherwise, only another pod can change them.
 const RECHECK_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The last reading of the collations.
@@ -35,10 +34,7 @@ pub struct Collations {
 /// All conditions that apply.
 pub async fn conditions(shard: &MultiShard, cx: &Context, state: &ShardState) -> Vec<ConditionState> {
     let collation = collations(shard, cx, state).await.and_then(changed_collation);
-    let hashed = cx.memory.with(shard, |known| {
-        let superuser = known.password.right().is_some_and(is_hash).then_some("postgres");
-        superuser.or(known.role_with_hash.as_deref()).map(hashed_password)
-    });
+    let hashed = cx.memory.with(shard, |known| known.logins.role_with_hash().map(hashed_password));
     [other_version(&state.roles), collation, hashed].into_iter().flatten().collect()
 }
 
@@ -58,7 +54,7 @@ fn hashed_password(role: &str) -> ConditionState {
 }
 
 async fn collations(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<[Option<String>; 3]> {
-    let last = cx.memory.with(shard, |known| known.collations.clone());
+    let last = cx.memory.with(shard, |known| known.inspection.collations.clone());
     let primary = state.writable_primary().filter(|_| !state.handovers.is_under_way);
     let is_current = |last: &Collations, pod: &str| {
         let are_equal = last.versions.as_ref().is_some_and(|[recorded, actual, _]| recorded == actual);
@@ -73,7 +69,7 @@ async fn collations(shard: &MultiShard, cx: &Context, state: &ShardState) -> Opt
     // A failed reading keeps a known difference, and is repeated.
     let versions = read.or_else(|| last?.versions.filter(|[recorded, actual, _]| recorded != actual));
     let reading = Collations { pod: primary.uid.clone(), at: state.now, versions: versions.clone() };
-    cx.memory.with(shard, |known| known.collations = Some(reading));
+    cx.memory.with(shard, |known| known.inspection.collations = Some(reading));
     versions
 }
 

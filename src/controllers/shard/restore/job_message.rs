@@ -6,9 +6,9 @@ use k8s_openapi::api::core::v1::{ContainerState, Pod};
 use kube::ResourceExt;
 use kube::api::{Api, ListParams};
 
-use super::Context;
 use crate::api_error;
 use crate::controllers::child::pods::JOB_NAME;
+use crate::controllers::shard::Context;
 
 /// Reasons of a waiting container that need no action.
 const PASSING: [&str; 2] = ["ContainerCreating", "PodInitializing"];

@@ -9,8 +9,8 @@ use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::Roles;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::Context;
 use crate::build::ports::POOLER_GRPC;
+use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 
@@ -21,8 +21,6 @@ pub struct Primary {
     known: Option<(String, Option<i64>)>,
     /// The address that is probed, and the task that does so.
     probe: Option<(SocketAddr, AbortOnDropHandle<()>)>,
-    /// The last term whose failover was announced.
-    pub announced: Option<i64>,
 }
 
 impl Primary {
@@ -43,7 +41,8 @@ pub async fn watch(shard: &MultiShard, cx: &Context, roles: &Roles) {
     let Some(primary) = &roles.primary else { return };
     probe(cx, shard, primary);
     let recorded = shard.status.as_ref().and_then(|status| status.primary.as_deref());
-    if let Some(former) = cx.memory.with(shard, |known| known.primary.replace(recorded, primary, roles.term))
+    if let Some(former) =
+        cx.memory.with(shard, |known| known.instances.primary.replace(recorded, primary, roles.term))
     {
         let note = format!("Pod {primary} became the primary; before, it was {former}");
         cx.events.of_pod(&shard.object_ref(&()), primary, EventReason::PrimaryChanged, note).await;
@@ -62,8 +61,12 @@ fn probe(cx: &Context, shard: &MultiShard, pod: &str) {
         waker.wake(object);
     };
     cx.memory.with(shard, |known| {
-        known.primary.probe.take_if(|(probed, task)| *probed != address || task.is_finished());
-        known.primary.probe.get_or_insert_with(|| (address, AbortOnDropHandle::new(tokio::spawn(watch))));
+        known.instances.primary.probe.take_if(|(probed, task)| *probed != address || task.is_finished());
+        known
+            .instances
+            .primary
+            .probe
+            .get_or_insert_with(|| (address, AbortOnDropHandle::new(tokio::spawn(watch))));
     });
 }
 

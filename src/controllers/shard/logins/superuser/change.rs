@@ -98,7 +98,7 @@ fn is_recorded(shard: &MultiShard, secret: &Secret) -> bool {
 
 /// Lets the next status record the version of a Secret.
 pub fn record(shard: &MultiShard, cx: &Context, secret: &Secret) {
-    cx.memory.with(shard, |known| known.password.version = secret.resource_version());
+    cx.memory.with(shard, |known| known.logins.superuser.version = secret.resource_version());
 }
 
 /// Takes the next step of a change. Returns true once PostgreSQL has the password.
@@ -127,14 +127,16 @@ pub async fn apply(
 pub async fn revert_manual_change(shard: &MultiShard, cx: &Context) {
     if !cx
         .memory
-        .with(shard, |known| known.password.begin_check(shard.metadata.generation, cx.clock.moment()))
+        .with(shard, |known| known.logins.superuser.begin_check(shard.metadata.generation, cx.clock.moment()))
     {
         return;
     }
     let Ok(Some(verifier)) = topology::execute(shard, cx, VERIFIER.to_owned()).await else { return };
-    let Some(password) = cx.memory.with(shard, |known| known.password.to_compare(&verifier)) else { return };
+    let Some(password) = cx.memory.with(shard, |known| known.logins.superuser.to_compare(&verifier)) else {
+        return;
+    };
     if is_verifier_of(&verifier, &password) {
-        cx.memory.with(shard, |known| known.password.record_match(verifier));
+        cx.memory.with(shard, |known| known.logins.superuser.record_match(verifier));
     } else if set(shard, cx, &password).await.is_ok() {
         let note = format!(
             "The password of {SUPERUSER} was changed in PostgreSQL and reverted; to change it, edit Secret {}",

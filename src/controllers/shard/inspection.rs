@@ -1,0 +1,198 @@
+//! Inspects the instances, and undoes harm from their administration. Reloads and measurements follow each inspection. It all
+//! runs in the background, because an instance that hangs must not delay an election.
+
+pub mod notices;
+pub mod reload;
+pub mod slots;
+
+mod consensus;
+mod settings;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures::future::join_all;
+use kube::runtime::reflector::ObjectRef;
+use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Moment;
+use multigres_planner::shard::{Pod, ShardState};
+
+use super::Context;
+use super::volumes::space;
+use crate::build::reload::Configuration;
+use crate::controllers::child::topology;
+use crate::status::{ConditionState, Trouble};
+use crate::topology::{Access, Finding, Inspection, Roles};
+
+/// Shortest time between two inspections. The poll of a shard starts the next one.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// That time while a reload is imminent, or a volume fills quickly.
+const SHORT_INTERVAL: Duration = Duration::from_millis(900);
+
+/// The state about the inspections of a shard.
+#[derive(Default)]
+pub struct Memory {
+    began: Option<Moment>,
+    is_running: bool,
+    /// The uids of the pods when the last inspection began, by their names.
+    uids: BTreeMap<String, String>,
+    results: Results,
+    failed_reload: Option<reload::Failure>,
+    collations: Option<notices::Collations>,
+}
+
+#[derive(Clone, Default, PartialEq)]
+struct Results {
+    /// The reason for which the shard has no consensus.
+    lost: Option<Trouble>,
+    /// True if the main database does not exist.
+    is_dropped: bool,
+    /// True if a primary has answered.
+    has_primary: bool,
+    /// The last answer of each pod.
+    answers: BTreeMap<String, Inspection>,
+}
+
+impl Memory {
+    /// True if the shard has lost the tables of its consensus.
+    pub fn is_consensus_lost(&self) -> bool {
+        self.results.lost.is_some()
+    }
+
+    /// True if clients cannot connect, because the main database does not exist.
+    pub fn is_dropped(&self) -> bool {
+        self.results.is_dropped
+    }
+
+    /// The last answer of a pod.
+    fn answer(&self, pod: &Pod) -> Option<&Inspection> {
+        self.results.answers.get(&pod.name).filter(|_| self.uids.get(&pod.name) == Some(&pod.uid))
+    }
+
+    /// The digest of the configuration that a pod was last seen with.
+    pub fn configuration(&self, pod: &Pod) -> Option<&String> {
+        self.answer(pod)?.configuration.as_ref()
+    }
+}
+
+/// The results of the last inspection, for the status.
+pub struct Findings {
+    pub troubles: Vec<Trouble>,
+    /// The condition about `ALTER SYSTEM`.
+    pub overridden: Option<ConditionState>,
+    pub reload: reload::Progress,
+    /// True if the next inspection should follow soon.
+    pub is_hurried: bool,
+}
+
+/// Begins an inspection if one is due. `wanted` is the configuration of the spec, and `may_grow` tells if volumes can grow.
+pub fn follow(
+    shard: &MultiShard,
+    cx: &Context,
+    state: &ShardState,
+    wanted: Option<&Configuration>,
+    may_grow: bool,
+) -> Findings {
+    let Results { lost, answers, .. } = cx.memory.with(shard, |known| {
+        let Memory { results, uids, .. } = &mut known.inspection;
+        let is_there =
+            |pod: &String| state.pods.iter().any(|it| it.name == *pod && uids.get(pod) == Some(&it.uid));
+        results.answers.retain(|pod, _| is_there(pod));
+        results.clone()
+    });
+    let reload =
+        wanted.map(|wanted| reload::progress(shard, cx, state, wanted, &answers)).unwrap_or_default();
+    let is_hurried = reload.is_imminent || (may_grow && space::fills_quickly(shard, cx, state.now));
+    // The first backup of a shard is made before its tables exist.
+    let has_begun = state.roles.primary.is_some() || state.roles.promised > Some(0);
+    cx.memory.with(shard, |known| {
+        let inspected = &mut known.inspection;
+        if has_begun
+            && !(inspected.is_running || state.handovers.is_under_way)
+            && state.now.is_due(inspected.began, if is_hurried { SHORT_INTERVAL } else { INTERVAL })
+        {
+            (inspected.began, inspected.is_running) = (Some(state.now), true);
+            inspected.uids = state.pods.iter().map(|pod| (pod.name.clone(), pod.uid.clone())).collect();
+            cx.memory.tasks.spawn(run(shard.clone(), cx.clone(), state.roles.clone(), wanted.cloned()));
+        }
+    });
+    let faults = answers.iter().filter_map(|(pod, answer)| settings::fault(pod, answer));
+    Findings {
+        troubles: lost.into_iter().chain(faults).chain(reload.refusal.clone()).collect(),
+        overridden: settings::overridden(shard, &answers),
+        reload,
+        is_hurried,
+    }
+}
+
+async fn run(shard: MultiShard, cx: Context, roles: Roles, wanted: Option<Configuration>) {
+    let before = cx.memory.with(&shard, |known| known.inspection.results.clone());
+    let (mut results, mut has_news) = (before.clone(), false);
+    if let Ok(global) = topology::of_shard(&shard, &cx).await {
+        let inspector = Inspector { shard: &shard, cx: &cx, roles: &roles, global };
+        has_news = inspector.inspect(&mut results).await;
+        // If the primary has not answered, an election may have begun.
+        if let Some(wanted) = wanted.filter(|_| results.has_primary && !shard.spec.paused) {
+            has_news |= reload::run(&inspector, &wanted, &mut results.answers).await;
+        }
+    }
+    let has_changed = has_news || results != before;
+    cx.memory
+        .with(&shard, |known| (known.inspection.results, known.inspection.is_running) = (results, false));
+    if has_changed {
+        cx.stores.shards.waker.wake(ObjectRef::from_obj(&shard));
+    }
+}
+
+/// An inspection in progress.
+struct Inspector<'a> {
+    shard: &'a MultiShard,
+    cx: &'a Context,
+    roles: &'a Roles,
+    global: Access,
+}
+
+impl Inspector<'_> {
+    /// Inspects, repairs and measures each instance. Returns true if a pass should see a measurement at once.
+    async fn inspect(&self, results: &mut Results) -> bool {
+        let Self { shard, cx, roles, global } = self;
+        let members: Vec<_> =
+            roles.members.iter().filter(|(pod, member)| !(member.stopped || roles.is_silent(pod))).collect();
+        let asked =
+            members.iter().map(|(_, member)| cx.topology.sql.inspect(global, &shard.spec, &member.id));
+        let findings = join_all(asked).await;
+        let known = roles.term.map(|term| (term, roles.subterm));
+        let (mut is_dropped, mut has_news, mut answers) = (false, false, Vec::new());
+        for ((pod, member), finding) in members.into_iter().zip(findings) {
+            let is_primary = roles.primary.as_ref() == Some(pod);
+            match finding {
+                Some(Finding::NoDatabase) => is_dropped |= is_primary || roles.primary.is_none(),
+                Some(Finding::Answer(mut answer)) => {
+                    if let Err(error) = settings::repair(self, pod, &member.id, &answer).await {
+                        tracing::warn!(%error, pod, "its settings were not repaired");
+                    }
+                    let poolers = roles.members.values().map(|member| &member.id);
+                    answers
+                        .push((answer.is_primary, answer.lacks_rule(known.filter(|_| is_primary), poolers)));
+                    has_news |= space::measure(shard, cx, global, (pod, &member.id), &answer).await;
+                    // The WAL position always changes. Clear it, so that it triggers no reconciliation.
+                    answer.position = 0;
+                    results.answers.insert(pod.clone(), answer);
+                }
+                None => {}
+            }
+        }
+        // Standbys may lag, so they count only without a primary.
+        let has_primary = answers.iter().any(|&(is_primary, _)| is_primary);
+        answers.retain(|&(is_primary, _)| is_primary || !has_primary);
+        (results.is_dropped, results.has_primary) = (is_dropped && !has_primary, has_primary);
+        if results.is_dropped {
+            results.lost = Some(consensus::dropped(shard, roles));
+        } else if answers.iter().any(|&(_, lacks_rule)| !lacks_rule) {
+            results.lost = None;
+        } else if !answers.is_empty() {
+            results.lost = consensus::rebuild(self).await;
+        }
+        has_news
+    }
+}

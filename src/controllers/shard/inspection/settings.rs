@@ -1,0 +1,78 @@
+//! Reports and undoes what administrators have changed in an instance: stored settings, closed databases and leftover slots.
+
+use std::collections::BTreeMap;
+
+use kube::Resource;
+use multigres_crds::v1alpha1::{MultiShard, PARAMETERS_OVERRIDDEN};
+use multigres_planner::Reason;
+use multigres_planner::settings::review;
+use multigres_webhooks::report::{quote, shorten};
+
+use super::Inspector;
+use crate::events::EventReason;
+use crate::status::{ConditionState, Trouble};
+use crate::topology::{Error, Inspection, PoolerId};
+
+/// The problem of an instance that does not replay or archive WAL.
+pub fn fault(pod: &str, answer: &Inspection) -> Option<Trouble> {
+    if answer.is_paused {
+        let message = format!(
+            "Pod {pod} has paused its replay. Run SELECT pg_wal_replay_resume() in it, or wait for its repair."
+        );
+        return Some(Trouble::passing(Reason::NotReplicating, message));
+    }
+    let message = format!("Pod {pod} was started without archive_mode, and archives no WAL. Delete the pod.");
+    (!answer.is_archiving).then(|| Trouble::passing(Reason::ArchiveFailing, message))
+}
+
+/// The condition about the values of `ALTER SYSTEM` that differ from the spec.
+pub fn overridden(shard: &MultiShard, answers: &BTreeMap<String, Inspection>) -> Option<ConditionState> {
+    let lines = answers.iter().filter_map(|(pod, answer)| {
+        let overrides = review(&shard.spec, &answer.stored).overrides;
+        (!overrides.is_empty()).then(|| format!("pod {pod} has {}", overrides.join(", ")))
+    });
+    let lines: Vec<String> = lines.collect();
+    let message = format!(
+        "By ALTER SYSTEM, {}. Write the values into the spec, or run ALTER SYSTEM RESET.",
+        shorten(&lines.join("; "), 8000)
+    );
+    (!lines.is_empty())
+        .then(|| ConditionState::new(PARAMETERS_OVERRIDDEN, true, Reason::ParametersOverridden, message))
+}
+
+/// Sets back the settings that guard the data. It skips an instance that has not joined, which may be in an election or a rewind.
+pub async fn repair(
+    inspector: &Inspector<'_>,
+    pod: &str,
+    id: &PoolerId,
+    answer: &Inspection,
+) -> Result<(), Error> {
+    let Inspector { shard, cx, roles, global } = inspector;
+    if shard.spec.paused || !roles.has_joined(pod) || cx.memory.hands_over(shard) {
+        return Ok(());
+    }
+    let repairs = review(&shard.spec, &answer.stored).repairs;
+    let (mut names, statements): (Vec<&str>, Vec<&str>) =
+        repairs.iter().map(|(name, it)| (name.as_str(), it.as_str())).unzip();
+    if !statements.is_empty() {
+        global.alter_system(&shard.spec, id, &statements).await?;
+    }
+    if answer.is_primary && !answer.is_open {
+        global.open_database(&shard.spec, id).await?;
+        names.push("allow_connections");
+    }
+    if !names.is_empty() {
+        let note = format!("Set back {} in pod {pod}", names.join(", "));
+        cx.events.warning(&shard.object_ref(&()), EventReason::SettingsRestored, note).await;
+    }
+    if answer.may_lose_standbys() && roles.is_led() && !shard.spec.durability_policy.is_single() {
+        global.keep_standbys(id).await?;
+    }
+    for slot in answer.left_slots.iter().filter(|_| roles.is_led() && roles.primary.as_deref() != Some(pod)) {
+        global.drop_slot(&shard.spec, id, slot).await?;
+        let note =
+            format!("Dropped slot {} of the former primary {pod}; its consumer must start anew", quote(slot));
+        cx.events.warning(&shard.object_ref(&()), EventReason::SlotDropped, note).await;
+    }
+    Ok(())
+}
