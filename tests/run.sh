@@ -48,8 +48,8 @@ target() { make --no-print-directory "$@"; }
 
 build() {
     target testbed-program || return
-    # This mostly waits for downloads.
-    "${CARGO_TARGET_DIR:-target}/debug/testbed" build --clients ${TESTBED_REAL:+--real} &
+    # This mostly waits for downloads. Without `env`, a background job would ignore Ctrl-C.
+    env --default-signal=INT "${CARGO_TARGET_DIR:-target}/debug/testbed" build --clients ${TESTBED_REAL:+--real} &
     local status=0
     "${cargo_test[@]}" --no-run --tests || status=$?
     wait $! && ((status == 0)) && all_tests | awk -f tests/tiers/sort.awk tests/tiers.txt - >"$plan"
@@ -98,8 +98,8 @@ conduct() {
 
 has() { [[ $tier == "$1" || $tier == test-all ]]; }
 
-# Background jobs ignore Ctrl-C.
-trap 'kill 0' INT
+# Ctrl-C ends the tier, even if the running command handles it.
+trap 'exit 130' INT
 mkdir -p "$tmp"
 rm -rf "$tmp/evidence"
 : >"$log"

@@ -5,6 +5,7 @@
 mod common;
 mod conditions;
 mod control_plane;
+mod interrupt;
 mod node;
 mod processes;
 mod proxy;
