@@ -109,7 +109,7 @@ impl ControlPlane {
         }
         let processes = ProcessGroup::new(state.to_remove())?;
         let address = SocketAddr::new(options.loopback(), free_port(options.loopback())?);
-        let mut starting = Self::prepare(Machine::new(state, processes), address).await?;
+        let mut starting = Self::prepare(Machine::on_host(state, processes), address).await?;
         starting.start_apiserver(address.ip(), address.port()).await?;
         starting.define(&options.crds).await?;
         if options.controllers {

@@ -23,20 +23,28 @@ pub struct Machine {
     namespaces: Option<Namespaces>,
     processes: ProcessGroup,
     state: State,
+    /// False for the machine of a node. Its programs would change the host, so they run only in namespaces.
+    is_host: bool,
 }
 
 impl Machine {
-    pub fn new(state: State, processes: ProcessGroup) -> Self {
-        Self { namespaces: None, processes, state }
+    /// A machine whose processes run on the host.
+    pub fn on_host(state: State, processes: ProcessGroup) -> Self {
+        Self { namespaces: None, processes, state, is_host: true }
+    }
+
+    /// A machine that runs nothing until [`Self::isolate`].
+    pub fn powered_off(state: State, processes: ProcessGroup) -> Self {
+        Self { namespaces: None, processes, state, is_host: false }
     }
 
     /// Runs all further processes in new namespaces.
     pub async fn isolate(&mut self, address: Ipv4Addr) -> anyhow::Result<()> {
         let (name, command) = namespaces::create(&self.state, address);
-        self.spawn(name, command)?;
+        self.processes.spawn(name, command, self.state.log(name))?;
         let pid_file = namespaces::pid_file(self.state.path());
         self.wait_for(name, until(|| pid_file.exists())).await?;
-        self.namespaces = Some(Namespaces::open(&pid_file)?);
+        self.namespaces = Some(Namespaces::open(self.state.path())?);
         Ok(())
     }
 
@@ -48,10 +56,7 @@ impl Machine {
     }
 
     pub fn spawn(&mut self, name: &'static str, command: Command) -> anyhow::Result<()> {
-        let command = match &self.namespaces {
-            Some(namespaces) => namespaces.enter(&command),
-            None => command,
-        };
+        let command = if self.is_host { command } else { self.namespaces()?.enter(&command) };
         self.processes.spawn(name, command, self.state.log(name))
     }
 
@@ -96,4 +101,35 @@ pub async fn until(holds: impl Fn() -> bool) -> anyhow::Result<()> {
         tokio::time::sleep(PROBE_INTERVAL).await;
     }
     Ok(())
+}
+
+#[cfg(test)]
+pub mod tests {
+    use super::*;
+    use crate::{node, packages};
+
+    fn powered_off() -> Machine {
+        let state = State::new(None).unwrap();
+        let processes = ProcessGroup::new(state.to_remove()).unwrap();
+        Machine::powered_off(state, processes)
+    }
+
+    /// A machine with empty namespaces, if tests on real nodes are wanted.
+    pub async fn isolated() -> Option<Machine> {
+        node::is_wanted().then(|| packages::install().unwrap())?;
+        let mut machine = powered_off();
+        fs::write(machine.state.config("resolv.conf"), "").unwrap();
+        machine.isolate(Ipv4Addr::new(10, 88, 0, 10)).await.unwrap();
+        Some(machine)
+    }
+
+    #[tokio::test]
+    async fn a_node_without_namespaces_runs_nothing() {
+        powered_off().spawn("early", Command::new("true")).unwrap_err();
+
+        let Some(mut machine) = isolated().await else { return };
+        machine.spawn("timely", Command::new("true")).unwrap();
+        machine.power_off().unwrap();
+        machine.spawn("late", Command::new("true")).unwrap_err();
+    }
 }

@@ -1,7 +1,6 @@
 //! Builds the testbed's programs, and runs control planes and nodes for the demo and for manual tests.
 
 use std::ffi::OsString;
-use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -119,7 +118,7 @@ fn exec(dir: &std::path::Path, words: &[OsString]) -> anyhow::Result<()> {
     let [program, args @ ..] = words else { return Ok(()) };
     let mut command = Command::new(program);
     command.args(args);
-    Err(detached::enter(dir, &command)?.exec().into())
+    detached::exec(dir, &command)
 }
 
 #[tokio::main]

@@ -42,6 +42,8 @@ ip link set node0 up
 ip route add default dev node0
 echo 1 >/proc/sys/net/ipv4/ip_forward
 
+# The link tells this process from one that has its id later.
+ln -s "$state" /run/state
 echo "$pid" >"$state/namespaces.pid.unfinished"
 mv "$state/namespaces.pid.unfinished" "$state/namespaces.pid"
 # Process 1 must reap orphaned processes.

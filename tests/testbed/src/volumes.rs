@@ -23,8 +23,7 @@ use kube::{Client, ResourceExt};
 use serde_json::json;
 
 use crate::background::Background;
-use crate::command::run;
-use crate::namespaces;
+use crate::namespaces::Held;
 use crate::state::absent_is_fine;
 
 /// The default storage class. The size of its volumes is not enforced.
@@ -48,8 +47,8 @@ pub enum Storage {
         directory: PathBuf,
         /// The node's name.
         node: &'static str,
-        /// The file with the id of the node's first process. Volumes are mounted in its namespace.
-        pid_file: PathBuf,
+        /// The node's state directory. Volumes are mounted in its namespace.
+        state: PathBuf,
     },
     /// A directory that all workers see. A volume is bound to the node of its first pod, unless it is ReadWriteMany.
     Workers(PathBuf),
@@ -281,9 +280,8 @@ impl Storage {
 
     /// Runs a command about a volume in the node's mount namespace.
     fn on_node(&self, volume: &str, command: &mut Command) -> anyhow::Result<()> {
-        let Self::Local { directory, pid_file, .. } = self else { return Ok(()) };
-        let command = command.arg(directory.join(volume));
-        run(&mut namespaces::enter_others(pid_file, command)?).map(drop)
+        let Self::Local { directory, state, .. } = self else { return Ok(()) };
+        Held::open(state)?.run(command.arg(directory.join(volume)))
     }
 
     fn remove(&self, volume: &str) -> io::Result<()> {

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::host::Host;
 use super::{ADDRESS, REGISTRY};
 use crate::binaries::{COREDNS, KUBE_PROXY, KUBECTL, KUBELET};
+use crate::cgroups::Memory;
 use crate::components::{ALL_RIGHTS, User, command};
 use crate::control_plane::ControlPlane;
 use crate::images::PAUSE;
@@ -147,6 +148,7 @@ pub fn kubelet(state: &State, host: &Host) -> anyhow::Result<Command> {
             "nodeStatusUpdateFrequency": "5s",
             "resolvConf": "",
             "syncFrequency": "10s",
+            "systemReserved": { "memory": Memory::of_machine()?.reserved.to_string() },
         }),
     )?;
     let labels: Vec<_> = labels.iter().map(|(key, value)| format!("{key}={value}")).collect();

@@ -30,12 +30,11 @@ use host::{CONTAINERD, Host, MOST_WORKERS};
 use crate::audit::AUDIT_LOG;
 use crate::binaries::{self, CONTROL_PLANE, COREDNS, Tool};
 use crate::cache;
-use crate::cgroups::Cgroups;
+use crate::cgroups::{self, Cgroups};
 use crate::control_plane::ControlPlane;
 use crate::images::{BuiltImages, Image};
 use crate::kubectl::Kubectl;
 use crate::machine::Machine;
-use crate::namespaces;
 use crate::packages;
 use crate::process::ProcessGroup;
 use crate::registry::Registry;
@@ -160,14 +159,15 @@ impl Node {
         if let Some(path) = &options.audit_log {
             state.write_log_to(AUDIT_LOG, path)?;
         }
-        let cgroup = format!("testbed-{}", cache::key([state.path().as_os_str().as_encoded_bytes()]));
+        let key = cache::key([state.path().as_os_str().as_encoded_bytes()]);
+        let cgroup = format!("{}/testbed-{key}", cgroups::SHARED);
         let cgroups = Cgroups::create(&cgroup)?;
         let processes = ProcessGroup::with_cgroups(state.to_remove(), cgroups.paths())?;
         // The API server has the same port inside, so that clients find it under the same URL.
         let listener = tunnel::listen()?;
         let address = listener.local_addr()?;
         components::write_resolver(&state)?;
-        let mut machine = Machine::new(state, processes);
+        let mut machine = Machine::powered_off(state, processes);
         machine.isolate(ADDRESS).await?;
         let tunnel = Tunnel::into(machine.namespaces()?.network()?)?;
         tunnel.forward(listener, address)?;
@@ -203,7 +203,7 @@ impl Node {
         control_plane.start_scheduler()?;
         let directory = control_plane.dir().join("volumes");
         let storage = if options.workers.is_empty() {
-            Storage::Local { directory, node: NAME, pid_file: namespaces::pid_file(control_plane.dir()) }
+            Storage::Local { directory, node: NAME, state: control_plane.dir().to_owned() }
         } else {
             Storage::Workers(directory)
         };

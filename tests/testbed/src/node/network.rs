@@ -5,7 +5,6 @@ use std::fmt;
 use std::process::Command;
 
 use super::host::{Host, exec};
-use crate::command::run;
 use crate::machine::Machine;
 
 /// Those whom a worker cannot reach.
@@ -36,14 +35,14 @@ pub fn connect(router: &Machine, worker: &Machine, host: &Host) -> anyhow::Resul
     let (link, gateway) = (&host.name, format!("10.88.{}.1", host.number));
     for (side, change) in [
         (worker, format!("link set node0-peer down name {link}-new")),
-        (worker, format!("link set {link}-new netns {}", router.pid())),
+        (worker, format!("link set {link}-new netns {}", router.network_path())),
         (router, format!("link set {link}-new name {link}")),
         (router, format!("address add {gateway}/24 dev {link}")),
         (router, format!("link set {link} up")),
         (router, format!("route add {} via {}", host.pods(), host.address())),
         (worker, format!("route replace default via {gateway}")),
     ] {
-        run(&mut side.enter_network(Command::new("ip").args(change.split(' '))))?;
+        side.run_in_network(Command::new("ip").args(change.split(' ')))?;
     }
     Ok(())
 }

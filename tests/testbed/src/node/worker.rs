@@ -58,7 +58,7 @@ impl Worker {
         components::write_kubeconfigs(control_plane, &state, &host, &format!("https://{ADDRESS}:{port}"))?;
         // The group is below that of the control plane's node, whose supervisor removes it after a crash.
         let cgroups = Cgroups::create(&host.cgroup)?;
-        let machine = Machine::new(state, ProcessGroup::new(None)?);
+        let machine = Machine::powered_off(state, ProcessGroup::new(None)?);
         let mut worker = Self { tunnel: None, ways: Vec::new(), machine, cgroups, host, fault: None };
         worker.boot(&control_plane.machine).await?;
 

@@ -260,8 +260,8 @@ pub fn cgroups(processes: &[u32]) -> anyhow::Result<Vec<PathBuf>> {
         let Ok(groups) = fs::read_to_string(format!("/proc/{pid}/cgroup")) else { continue };
         for line in groups.lines() {
             let path = line.rsplit(':').next().unwrap_or_default();
-            if let Some(group) = path.split('/').nth(1).filter(|group| group.starts_with("testbed-")) {
-                found.extend(hierarchies()?.into_iter().map(|hierarchy| hierarchy.join(group)));
+            if let ["", shared @ "multigres-testbed", group, ..] = path.split('/').collect::<Vec<_>>()[..] {
+                found.extend(hierarchies()?.into_iter().map(|hierarchy| hierarchy.join(shared).join(group)));
             }
         }
     }
