@@ -1,5 +1,15 @@
 //! Changes the primary and the cohort of a shard. Each call first asks the poolers again.
 
+mod announcement;
+pub mod cohort;
+pub mod election;
+pub mod handover;
+pub mod observe;
+mod rewind;
+pub mod roles;
+pub mod term;
+mod votes;
+
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -11,13 +21,14 @@ use multigres_planner::times::REJOINING;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::election::{ElectionOrder, elect};
-use super::handover::{DirectClients, Handover, HandoverOrder};
-use super::observe::{leader_of, observe_poolers, observe_without};
+use self::election::{ElectionOrder, elect};
+use self::handover::{DirectClients, Handover, HandoverOrder};
+use self::observe::{leader_of, observe_poolers, observe_without};
+use self::roles::ObservedPooler;
+use super::etcd::root;
 use super::proto::multigres::Id;
 use super::registered::Pooler;
-use super::roles::ObservedPooler;
-use super::{Access, Client, Error, poolers, repair, root, sql};
+use super::{Access, Client, Error, poolers, sql};
 
 /// Time after which a handover is postponed if its checkpoint has not ended, so that repairs get a turn.
 const CHECKPOINT: Duration = Duration::from_mins(10);
@@ -186,8 +197,8 @@ impl Access {
         let lost = poolers.iter().find(is_target).filter(|_| leader.pooler.id.as_ref() != Some(pooler));
         let lost = lost.ok_or_else(|| Error::NotRegistered { what: format!("a standby {}", pooler.name) })?;
         tokio::select! {
-            rewound = repair::rewind(lost.record(), leader.pooler) => rewound,
-            never = repair::archive_continually(leader.pooler) => match never {},
+            rewound = rewind::rewind(lost.record(), leader.pooler) => rewound,
+            never = rewind::archive_continually(leader.pooler) => match never {},
         }
     }
 

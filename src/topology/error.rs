@@ -3,8 +3,8 @@
 use multigres_planner::Reason;
 use tonic::Code;
 
-use super::desired::mark_key;
-use super::merge::MalformedMessage;
+use super::etcd::desired::mark_key;
+use super::etcd::merge::MalformedMessage;
 
 /// Reason why a call to the topology failed.
 #[derive(Clone, Debug, thiserror::Error)]

@@ -1,15 +1,22 @@
 //! A client of etcd with the few operations that records need.
 
+pub mod desired;
+mod lookup;
+pub mod members;
+pub mod merge;
+mod readers;
+mod reconnect;
+pub mod records;
+pub mod root;
+pub mod servers;
+
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use multigres_crds::address;
 use prost::Message;
 
-use super::Error;
-use super::EtcdMember;
-use super::credentials::ClientCredentials;
-use super::members::EtcdState;
+use self::members::EtcdState;
 use super::proto::etcd::compare::{CompareResult, CompareTarget, TargetUnion};
 use super::proto::etcd::request_op::Request;
 use super::proto::etcd::{
@@ -19,6 +26,7 @@ use super::proto::etcd::{
     TxnRequest, TxnResponse,
 };
 use super::rpc::GrpcPeer;
+use super::{ClientCredentials, Error, EtcdMember};
 use crate::times::{BOUND, CONNECT_ATTEMPT};
 
 /// Most attempts to connect to an endpoint in one call.

@@ -53,7 +53,7 @@ mod tests {
         // It lasts for one operation of a controller.
         "src/topology/etcd.rs",
         // Only used by a test.
-        "src/topology/backups.rs",
+        "src/topology/postgres/backups.rs",
     ];
 
     #[test]

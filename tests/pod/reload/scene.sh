@@ -17,7 +17,7 @@ file() { printf '%s\n' "$2" "multigres_operator.configuration = '$1'"; }
 start() { sh "$PWD/etc/pg_ctl" start -s -l log 2>/dev/null; }
 restart() { pg_ctl stop -s && start; }
 state() { echo "$1: $(sql -c "select current_setting('work_mem'), current_setting('multigres_operator.configuration')") $(sql -U app -c 'select 1')"; }
-inspect() { sql -c "select ($(sed '/^ *--/d' "$SOURCE/topology/inspection.sql"))->'$1'"; }
+inspect() { sql -c "select ($(sed '/^ *--/d' "$SOURCE/topology/postgres/inspection.sql"))->'$1'"; }
 
 reload() {
     code=0

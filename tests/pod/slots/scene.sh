@@ -35,7 +35,7 @@ consume() {
     in_pod "$1" env PGOPTIONS="-c statement_timeout=$2 -c client_min_messages=error" psql -XAtq 2>/dev/null \
         -c "select substring(data from ':(\\w+)\$') from pg_logical_slot_get_changes('cdc', null, null) where data ~ 'INSERT'" || echo waits
 }
-inspect() { sql "$1" "select ($(sed '/^ *--/d' "$SOURCE/topology/inspection.sql"))->'$2'"; }
+inspect() { sql "$1" "select ($(sed '/^ *--/d' "$SOURCE/topology/postgres/inspection.sql"))->'$2'"; }
 
 # Waits until the query $2 is true, and runs the further arguments meanwhile.
 await() {

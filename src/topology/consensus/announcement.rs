@@ -5,10 +5,10 @@
 
 use futures::future::join_all;
 
-use super::proto::multigres::{PoolerType, StreamPoolerHealthRequest, StreamPoolerHealthResponse};
-use super::registered::Pooler;
 use super::roles::{ObservedPooler, cohort_leader};
-use super::sql;
+use crate::topology::proto::multigres::{PoolerType, StreamPoolerHealthRequest, StreamPoolerHealthResponse};
+use crate::topology::registered::Pooler;
+use crate::topology::sql;
 
 const HEALTH: &str = "/multipoolerservice.MultiPoolerService/StreamPoolerHealth";
 /// True if a server was a standby since its start.

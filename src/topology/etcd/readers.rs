@@ -9,8 +9,9 @@ use multigres_crds::v1alpha1::MultiShardSpec;
 use prost::Message;
 
 use super::desired::{cell_key, database_key, desired_database};
-use super::proto::multigres::Cell;
-use super::{Access, Error, root};
+use super::root;
+use crate::topology::proto::multigres::Cell;
+use crate::topology::{Access, Error};
 
 /// Writes the records that differ, if a shard has readers. They stay when it no longer has any, because gateways and
 /// readers that terminate still use them.

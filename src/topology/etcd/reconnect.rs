@@ -19,10 +19,10 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use super::desired::{cell_key, pooler_key};
-use super::etcd::Etcd;
 use super::lookup::{NO_ROOT, TEMPORARY, decode};
-use super::proto::multigres::{Cell, Id, MultiPooler};
-use super::{Access, Error, root};
+use super::{Etcd, root};
+use crate::topology::proto::multigres::{Cell, Id, MultiPooler};
+use crate::topology::{Access, Error};
 
 /// Time for the gateways to watch a new cell, and to act on a removal.
 const NOTICE: Duration = Duration::from_millis(600);

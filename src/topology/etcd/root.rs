@@ -5,12 +5,12 @@
 use prost::Message;
 use tonic::Code;
 
+use super::Etcd;
 use super::desired::mark_key;
-use super::etcd::Etcd;
-use super::proto::etcd::KeyValue;
-use super::proto::multigres::{Cell, MultiPooler, PoolerType};
-use super::tenant::Host;
-use super::{Access, Error, Owner};
+use crate::topology::proto::etcd::KeyValue;
+use crate::topology::proto::multigres::{Cell, MultiPooler, PoolerType};
+use crate::topology::tenant::Host;
+use crate::topology::{Access, Error, Owner};
 
 /// Number of attempts to write a key that others write at the same time.
 pub const ATTEMPTS: usize = 4;

@@ -11,10 +11,11 @@ use super::desired::{
 };
 use super::lookup::{decode, unreadable};
 use super::merge::{WireFields, merge};
-use super::proto::multigres::{Cell, Id, MultiPooler};
-use super::registered::Pooler;
 use super::root::ATTEMPTS;
-use super::{Access, Client, Error, poolers, readers, root};
+use super::{readers, root};
+use crate::topology::proto::multigres::{Cell, Id, MultiPooler};
+use crate::topology::registered::Pooler;
+use crate::topology::{Access, Client, Error, poolers};
 
 /// Result of writing a record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -203,7 +204,7 @@ impl Access {
 
     /// Removes the registration of a pooler from a cell, if it is the tenant's. The record of the cell may
     /// lead anywhere.
-    pub(super) async fn deregister(&self, id: &Id) -> Result<(), Error> {
+    pub(in crate::topology) async fn deregister(&self, id: &Id) -> Result<(), Error> {
         let (etcd, key) = (self.etcd()?, pooler_key(&self.root, id));
         let Some(found) = etcd.get(&key).await? else { return Ok(()) };
         if Pooler::of_tenant(decode(&found)?, self).is_none() {

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use multigres_crds::v1alpha1::Truth;
 use multigres_planner::etcd::MemberChange;
 
-use super::{Access, Client, Error, EtcdState};
+use crate::topology::{Access, Client, Error, EtcdState};
 
 /// The state of topology servers.
 #[async_trait]

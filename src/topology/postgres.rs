@@ -1,5 +1,10 @@
 //! Runs the SQL of the controllers on the instances of a shard.
 
+pub mod administration;
+pub mod backups;
+pub mod instance;
+mod prefix;
+
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -7,13 +12,13 @@ use futures::future::join_all;
 use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::roles::PoolerId;
 
-use super::observe::{leader_of, observe_poolers};
+use super::consensus::observe::{leader_of, observe_poolers};
 use super::sql::{self, END_DIRECT_SESSIONS};
 use super::{Access, Client, Error, Finding};
 use crate::times::BOUND;
 
 /// Longest duration of a transaction. It may change the rights to thousands of tables.
-pub(super) const TRANSACTION: Duration = Duration::from_secs(15);
+const TRANSACTION: Duration = Duration::from_secs(15);
 
 /// Statements of the superuser.
 #[async_trait]
@@ -77,7 +82,7 @@ impl Access {
     /// Ends sessions of direct clients that have taken the reserved connections of an instance. Returns their number.
     pub async fn free_reserve(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<u32, Error> {
         let pooler = self.pooler_of(shard, pooler).await?;
-        Ok(sql::ask(&pooler, include_str!("free_reserve.sql")).await?.parse().unwrap_or_default())
+        Ok(sql::ask(&pooler, include_str!("postgres/free_reserve.sql")).await?.parse().unwrap_or_default())
     }
 
     /// Lets all poolers of a shard open spare connections to PostgreSQL, before the password of the superuser changes.

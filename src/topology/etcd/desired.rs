@@ -6,14 +6,14 @@
 use multigres_crds::v1alpha1::{Backup, DurabilityPolicy as Durability, MultiCellSpec, MultiShardSpec};
 
 use super::merge::{Owned, WireFields};
-use super::proto::multigres::backup_location::Location;
-use super::proto::multigres::id::ComponentType;
-use super::proto::multigres::{
+use crate::build::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
+use crate::build::{BACKUP_PATH, PGDATA, POOLER_DIR};
+use crate::topology::proto::multigres::backup_location::Location;
+use crate::topology::proto::multigres::id::ComponentType;
+use crate::topology::proto::multigres::{
     BackupLocation, Cell, Database, DurabilityPolicy, FilesystemBackup, Id, MultiPooler, QuorumType,
     S3Backup, ShardKey,
 };
-use crate::build::ports::{PGBACKREST, POOLER_GRPC, POOLER_HTTP, POSTGRES};
-use crate::build::{BACKUP_PATH, PGDATA, POOLER_DIR};
 
 /// Key of the mark that names the owner of a root.
 pub fn mark_key(root: &str) -> String {
@@ -127,8 +127,8 @@ mod tests {
     use prost::Message;
     use serde_json::{Value, json};
 
-    use super::super::merge::merge;
     use super::*;
+    use crate::topology::etcd::merge::merge;
 
     fn shard(backup: &Value, policy: &str) -> MultiShardSpec {
         serde_json::from_value(json!({

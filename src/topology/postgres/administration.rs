@@ -8,13 +8,13 @@ use multigres_planner::settings::STANDBYS;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
 use serde::Deserialize;
 
-use super::cohort::CohortLeader;
-use super::observe::observe_poolers;
-use super::queries::TRANSACTION;
-use super::registered::Pooler;
-use super::roles::lost_rule;
-use super::term::require_standbys;
-use super::{Access, Error, sql};
+use super::TRANSACTION;
+use crate::topology::consensus::cohort::CohortLeader;
+use crate::topology::consensus::observe::observe_poolers;
+use crate::topology::consensus::roles::lost_rule;
+use crate::topology::consensus::term::require_standbys;
+use crate::topology::registered::Pooler;
+use crate::topology::{Access, Error, sql};
 
 /// The number and the primary of the stored rule, and whether the operator has hidden its table.
 const RULE: &str = "select (select pg_catalog.json_build_array(coordinator_term, leader_subterm, coalesce(leader_id, ''), \
@@ -126,7 +126,7 @@ impl Access {
     /// Makes the synchronous standbys of a primary its default, which `ALTER SYSTEM` cannot remove.
     pub async fn keep_standbys(&self, id: &PoolerId) -> Result<(), Error> {
         let script = concat!(
-            include_str!("../pod/live/lib.sh"),
+            include_str!("../../pod/live/lib.sh"),
             "save_synchronous_standbys && include \"$SYNCHRONOUS\" && write_main_settings"
         );
         sql::shell(&self.pooler(id).await?, &format!("set -e\n{script}"), "../synchronous.out")

@@ -16,12 +16,12 @@ use multigres_planner::succession::{lsn, successor};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::cohort::CohortLeader;
-use super::proto::multigres::Id;
-use super::registered::Pooler;
 use super::roles::{ObservedPooler, cohort_leader};
-use super::sql;
 use super::term::{DEMOTION, MONITOR_ROUND, POLL, RECRUITMENT, Term, tell, voter};
 use crate::times::BOUND;
+use crate::topology::proto::multigres::Id;
+use crate::topology::registered::Pooler;
+use crate::topology::sql;
 
 /// Longest time for which a handover waits for the replay of the standbys. PostgreSQL cancels a query that holds it up
 /// after 30 s.

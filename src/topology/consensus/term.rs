@@ -13,15 +13,15 @@ use postgres_protocol::escape::escape_literal;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::cohort::CohortLeader;
-use super::poolers::unless_lost;
-use super::proto::multigres::id::ComponentType;
-use super::proto::multigres::{
+use super::roles::{OPERATOR, ObservedPooler};
+use crate::topology::poolers::unless_lost;
+use crate::topology::proto::multigres::id::ComponentType;
+use crate::topology::proto::multigres::{
     CoordinatorProposal, Id, ProposeRequest, ProposeResponse, RecruitRequest, RecruitResponse, RuleNumber,
     ShardRule, TermRevocation, Timestamp,
 };
-use super::registered::Pooler;
-use super::roles::{OPERATOR, ObservedPooler};
-use super::{Error, sql};
+use crate::topology::registered::Pooler;
+use crate::topology::{Error, sql};
 
 const RECRUIT: &str = "/consensus.MultiPoolerConsensus/Recruit";
 const PROPOSE: &str = "/consensus.MultiPoolerConsensus/Propose";
@@ -210,7 +210,7 @@ async fn replayed_position(standby: &Pooler) -> Option<Position> {
 }
 
 /// Sets the synchronous standbys before a promotion. A pooler that was the primary before wrongly believes that they are set.
-pub(super) async fn require_standbys(next: CohortLeader<'_>, policy: DurabilityPolicy) -> Result<(), Error> {
+pub async fn require_standbys(next: CohortLeader<'_>, policy: DurabilityPolicy) -> Result<(), Error> {
     let own = next.pooler.id.clone().unwrap_or_default();
     let members = next.rule.cohort_members.iter().filter(|id| policy.is_met_in(1) || id.cell != own.cell);
     let names: Vec<_> = members.map(|id| format!("\"{}_{}\"", id.cell, id.name)).collect();

@@ -23,11 +23,12 @@ pub use self::listing::Coverage;
 use self::listing::Listing;
 pub use self::task::Run;
 use self::task::{Task, cause};
-use super::observe::{leader_of, observe_poolers};
-use super::registered::Pooler;
-use super::{Access, Client, Error, prefix, sql};
+use super::prefix;
 use crate::build::pgbackrest;
 use crate::times::BOUND;
+use crate::topology::consensus::observe::{leader_of, observe_poolers};
+use crate::topology::registered::Pooler;
+use crate::topology::{Access, Client, Error, sql};
 
 /// Returns the number of files that have waited for the archiver, and the last one that it failed to archive, if none
 /// was archived since, or else the first one that has waited for ten minutes.
@@ -38,8 +39,10 @@ const ARCHIVER: &str = "with waiting as (select name, pg_catalog.now() operator(
      coalesce((select last_failed_wal from pg_catalog.pg_stat_archiver \
      where last_failed_time operator(pg_catalog.>) coalesce(last_archived_time, '-infinity')), \
      (select pg_catalog.left(pg_catalog.min(name), -6) from waiting where age operator(pg_catalog.>) interval '10 min')))";
-const SURVEY: &str =
-    concat!(include_str!("../pod/live/backups/space.sh"), include_str!("../pod/live/backups/survey.sh"));
+const SURVEY: &str = concat!(
+    include_str!("../../pod/live/backups/space.sh"),
+    include_str!("../../pod/live/backups/survey.sh")
+);
 const CURRENT_SEGMENT: &str = "select pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_flush_lsn())";
 /// Also wakes the archiver.
 const SWITCH_SEGMENT: &str = "select pg_catalog.pg_switch_wal()";
@@ -162,7 +165,7 @@ impl Backups for Client {
         arguments.extend(shard.pods.has(Feature::Retention).then(|| "--no-expire-auto".to_owned()));
         arguments.extend(primary.as_deref().into_iter().flat_map(pgbackrest::standby_options));
         backup_task(pooler)
-            .start(&order.attempt, include_str!("../pod/live/backups/backup.sh"), &arguments)
+            .start(&order.attempt, include_str!("../../pod/live/backups/backup.sh"), &arguments)
             .await
             .map(drop)
     }
@@ -226,7 +229,8 @@ impl Access {
             let mut commit = order.commits.get(&last).copied();
             if commit.is_none() {
                 let names: Vec<String> = files.iter().map(WalFile::to_string).collect();
-                let output = task.finish(include_str!("../pod/live/backups/last_commit.sh"), &names).await?;
+                let output =
+                    task.finish(include_str!("../../pod/live/backups/last_commit.sh"), &names).await?;
                 commit = output.ok().and_then(|time| time.trim().parse().ok());
             }
             survey.commits.extend(commit.map(|commit| (last, commit)));

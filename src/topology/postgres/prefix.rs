@@ -3,9 +3,9 @@
 //! The operator itself does not connect to buckets. PostgreSQL has the program, the identity and the network with which
 //! it archives its WAL there, so no further pod is needed, and none restarts.
 
-use super::registered::Pooler;
-use super::{Error, Owner, sql};
 use crate::build::bucket_mark;
+use crate::topology::registered::Pooler;
+use crate::topology::{Error, Owner, sql};
 
 /// File with the output of the script, and its exit code in the last line.
 const RESULT: &str = "/data/bucket-mark";

@@ -38,8 +38,8 @@ fn survey(program: &str, fault: &str) -> Survey {
     fs::write(directory.path().join("info"), info.to_string()).unwrap();
     let script = [
         SETUP,
-        include_str!("../../pod/live/backups/prelude.sh"),
-        include_str!("../../pod/live/backups/survey.sh"),
+        include_str!("../../../pod/live/backups/prelude.sh"),
+        include_str!("../../../pod/live/backups/survey.sh"),
     ]
     .concat();
     let output = Command::new("bash")
@@ -111,8 +111,8 @@ fn a_backup_is_repeated_only_for_the_first_checkpoint_of_a_primary() {
         let script = [
             SETUP,
             &input,
-            include_str!("../../pod/live/backups/prelude.sh"),
-            include_str!("../../pod/live/backups/backup.sh"),
+            include_str!("../../../pod/live/backups/prelude.sh"),
+            include_str!("../../../pod/live/backups/backup.sh"),
         ]
         .concat();
         let output = Command::new("bash")
@@ -132,7 +132,7 @@ fn passes(test: &str, script: &str) {
     let directory = tempfile::tempdir().unwrap();
     let output = Command::new("bash")
         .args(["-c", test])
-        .env("SCRIPT", [include_str!("../../pod/live/backups/prelude.sh"), script].concat())
+        .env("SCRIPT", [include_str!("../../../pod/live/backups/prelude.sh"), script].concat())
         .current_dir(&directory)
         .output()
         .unwrap();
@@ -142,15 +142,15 @@ fn passes(test: &str, script: &str) {
 #[test]
 fn an_incremental_backup_reads_only_its_own_files_again() {
     passes(
-        include_str!("../../../tests/pod/backups/new_files.sh"),
-        include_str!("../../pod/live/backups/backup.sh"),
+        include_str!("../../../../tests/pod/backups/new_files.sh"),
+        include_str!("../../../pod/live/backups/backup.sh"),
     );
 }
 
 #[test]
 fn a_large_repository_is_listed_in_turns_and_forgotten_when_it_changes() {
     passes(
-        include_str!("../../../tests/pod/backups/large_repository.sh"),
-        include_str!("../../pod/live/backups/survey.sh"),
+        include_str!("../../../../tests/pod/backups/large_repository.sh"),
+        include_str!("../../../pod/live/backups/survey.sh"),
     );
 }

@@ -6,10 +6,10 @@ use prost::Message;
 
 use super::desired::{cell_key, pooler_key};
 use super::merge::MalformedMessage;
-use super::proto::etcd::KeyValue;
-use super::proto::multigres::Cell;
-use super::registered::Pooler;
-use super::{Access, Error};
+use crate::topology::proto::etcd::KeyValue;
+use crate::topology::proto::multigres::Cell;
+use crate::topology::registered::Pooler;
+use crate::topology::{Access, Error};
 
 /// The root of a cell that only makes the gateways connect again.
 pub(super) const NO_ROOT: &str = ".";
@@ -17,7 +17,7 @@ pub(super) const NO_ROOT: &str = ".";
 pub(super) const TEMPORARY: &str = "/~reconnect/";
 
 impl Access {
-    pub(super) async fn cell(&self, name: &str) -> Result<Self, Error> {
+    pub(in crate::topology) async fn cell(&self, name: &str) -> Result<Self, Error> {
         let root = if name.ends_with(names::READERS) { self.of_readers().root } else { self.root.clone() };
         let key = cell_key(&root, name);
         let found = self.etcd()?.get(&key).await?;
@@ -32,7 +32,7 @@ impl Access {
     }
 
     /// The cells of this root, and those of its readers.
-    pub(super) async fn all_cells(&self) -> Result<Vec<Cell>, Error> {
+    pub(in crate::topology) async fn all_cells(&self) -> Result<Vec<Cell>, Error> {
         let readers = self.of_readers();
         let (cells, below) = tokio::try_join!(self.cells(), readers.cells())?;
         Ok(cells
@@ -42,13 +42,13 @@ impl Access {
     }
 
     /// The tenant's poolers in a cell.
-    pub(super) async fn poolers(&self) -> Result<Vec<Pooler>, Error> {
+    pub(in crate::topology) async fn poolers(&self) -> Result<Vec<Pooler>, Error> {
         let records = self.list("poolers", "/Pooler").await?.into_iter();
         Ok(records.filter_map(|record| Pooler::of_tenant(record, self)).collect())
     }
 
     /// One of the tenant's poolers.
-    pub(super) async fn pooler(&self, id: &PoolerId) -> Result<Pooler, Error> {
+    pub(in crate::topology) async fn pooler(&self, id: &PoolerId) -> Result<Pooler, Error> {
         let cell = self.cell(&id.cell).await?;
         let found = cell.etcd()?.get(&pooler_key(&cell.root, &id.into())).await?;
         let pooler =

@@ -7,12 +7,13 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::roles::{PoolerId, Roles};
 
+use super::announcement;
 use super::cohort::CohortLeader;
-use super::poolers::LoginFailure;
-use super::proto::multigres::{Status, StatusResponse};
-use super::registered::Pooler;
 use super::roles::{ObservedPooler, cohort_leader, leader, roles, vacancy};
-use super::{Access, Client, Error, announcement, poolers, sql};
+use crate::topology::poolers::LoginFailure;
+use crate::topology::proto::multigres::{Status, StatusResponse};
+use crate::topology::registered::Pooler;
+use crate::topology::{Access, Client, Error, poolers, sql};
 
 /// True if an instance hears neither a primary nor a synchronous standby. The pooler of a primary writes a heartbeat each second.
 const IS_QUIET: &str = "select not exists (select from pg_catalog.pg_stat_wal_receiver \

@@ -12,11 +12,11 @@ use tokio::time::{sleep, timeout};
 
 use super::cohort::CohortLeader;
 use super::handover::DirectClients;
-use super::proto::multigres::ShardRule;
-use super::registered::Pooler;
 use super::roles::{ObservedPooler, half_promoted, newest_rule, vacancy, with_third_voter};
 use super::term::{MONITOR_ROUND, Term, tell};
 use super::votes::Electorate;
+use crate::topology::proto::multigres::ShardRule;
+use crate::topology::registered::Pooler;
 
 /// Longest time for which an election waits for the instances without a vote, which the operator otherwise tells later.
 const OTHERS: Duration = Duration::from_secs(3);

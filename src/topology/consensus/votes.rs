@@ -7,12 +7,12 @@ use multigres_planner::logins::IS_NEW_COPY;
 use multigres_planner::succession::{Position, Voter, lsn, needs_absent_voter};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::proto::multigres::{Id, ShardRule};
-use super::registered::Pooler;
 use super::roles::{ObservedPooler, ballots};
-use super::sql;
 use super::term::{DEMOTION, POLL, RECRUITMENT, Term, is_replaying, voter};
 use crate::times::BOUND;
+use crate::topology::proto::multigres::{Id, ShardRule};
+use crate::topology::registered::Pooler;
+use crate::topology::sql;
 
 /// True if a standby waits for more WAL, and not because `restore_wal.sh` has got no answer from the repository.
 const HAS_READ_ARCHIVE: &str = "select wait_event in ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream') \

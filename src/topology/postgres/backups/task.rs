@@ -9,8 +9,8 @@ use crate::topology::registered::Pooler;
 use crate::topology::{Error, sql};
 
 const CONTROL: &str =
-    concat!(include_str!("../../pod/live/progress.sh"), include_str!("../../pod/live/backups/task.sh"));
-const PRELUDE: &str = include_str!("../../pod/live/backups/prelude.sh");
+    concat!(include_str!("../../../pod/live/progress.sh"), include_str!("../../../pod/live/backups/task.sh"));
+const PRELUDE: &str = include_str!("../../../pod/live/backups/prelude.sh");
 const DIRECTORY: &str = "/data/tasks";
 /// First and longest pause between two looks at a script.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(400), Duration::from_secs(5));

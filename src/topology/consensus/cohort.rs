@@ -5,16 +5,16 @@
 
 use std::time::Duration;
 
-use super::Error;
-use super::poolers::SET_TERM_PRIMARY;
-use super::proto::multigres::announcement::{Address, MarkedId};
-use super::proto::multigres::{
+use super::rewind::REWIND;
+use crate::times::BOUND;
+use crate::topology::Error;
+use crate::topology::poolers::SET_TERM_PRIMARY;
+use crate::topology::proto::multigres::announcement::{Address, MarkedId};
+use crate::topology::proto::multigres::{
     Announcement, CohortUpdateOperation, Id, MultiPooler, PoolerAddress, SetTermPrimaryRequest,
     SetTermPrimaryResponse, ShardRule, UpdateConsensusRuleRequest, UpdateConsensusRuleResponse,
 };
-use super::registered::Pooler;
-use super::repair::REWIND;
-use crate::times::BOUND;
+use crate::topology::registered::Pooler;
 
 /// Names of the method in v0.1.0 and in later versions.
 const UPDATE_CONSENSUS_RULE: [&str; 2] = [

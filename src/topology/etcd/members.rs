@@ -2,7 +2,7 @@
 
 use multigres_planner::etcd::EtcdMember;
 
-use super::proto::etcd::{Member, StatusResponse};
+use crate::topology::proto::etcd::{Member, StatusResponse};
 
 /// Members and alarms of an etcd.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn the_script_lists_runs_of_complete_files() {
-        let script = include_str!("../../pod/live/backups/survey.sh").split_once("with_status").unwrap().0;
+        let script = include_str!("../../../pod/live/backups/survey.sh").split_once("with_status").unwrap().0;
         let (sum, name) = ("a".repeat(40), |segment| WalFile { timeline: 1, segment: Some(segment) });
         let suffixes = [
             "-SUM.zst",

@@ -6,9 +6,9 @@ use std::time::Duration;
 use multigres_planner::times::SWITCH_INTERVAL;
 use tokio::time::sleep;
 
-use super::proto::multigres::{MultiPooler, RewindToSourceRequest, RewindToSourceResponse};
-use super::registered::Pooler;
-use super::{Error, sql};
+use crate::topology::proto::multigres::{MultiPooler, RewindToSourceRequest, RewindToSourceResponse};
+use crate::topology::registered::Pooler;
+use crate::topology::{Error, sql};
 
 /// Only v0.1.0 has this method. Poolers of later versions rewind themselves.
 const REWIND_TO_SOURCE: &str = "/consensus.MultiPoolerConsensus/RewindToSource";
@@ -50,8 +50,8 @@ mod tests {
     use prost::Message;
     use tonic::Code;
 
-    use super::super::testing::{refusal, reply, serve};
     use super::*;
+    use crate::topology::testing::{refusal, reply, serve};
 
     #[tokio::test]
     async fn a_rewind_request_names_the_primary() {

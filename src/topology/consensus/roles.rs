@@ -17,9 +17,9 @@ use self::observed::term;
 pub use self::observed::{ObservedPooler, half_promoted};
 pub use self::vacancy::{OPERATOR, ballots, newest_rule, vacancy, with_third_voter};
 use super::cohort::CohortLeader;
-use super::poolers::LoginFailure;
-use super::proto::multigres::id::ComponentType;
-use super::proto::multigres::{Id, PoolerType, Status};
+use crate::topology::poolers::LoginFailure;
+use crate::topology::proto::multigres::id::ComponentType;
+use crate::topology::proto::multigres::{Id, PoolerType, Status};
 
 impl From<&PoolerId> for Id {
     fn from(PoolerId { cell, name }: &PoolerId) -> Self {

@@ -5,9 +5,9 @@ use multigres_planner::roles::PoolerId;
 use postgres_protocol::escape::escape_literal;
 use serde::Deserialize;
 
-use super::{Access, Error, sql};
 use crate::build::POOLER_DIR;
 use crate::build::reload::Configuration;
+use crate::topology::{Access, Error, sql};
 
 /// The answer to `space.sql`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -56,7 +56,7 @@ impl Access {
         const STAT: &str = r#"stat -f -c "%S %b %f %a""#;
         // The backups may be on a server that hangs.
         let backups = if with_backups {
-            concat!(include_str!("../pod/live/backups/space.sh"), "(space 2)")
+            concat!(include_str!("../../pod/live/backups/space.sh"), "(space 2)")
         } else {
             ""
         };

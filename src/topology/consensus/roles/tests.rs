@@ -3,13 +3,13 @@ use multigres_crds::v1alpha1::Truth::{False, True, Unknown};
 use multigres_planner::roles::HiddenFault;
 use proptest::prelude::*;
 
-use super::super::proto::multigres::id::ComponentType;
-use super::super::proto::multigres::{
+use super::*;
+use crate::topology::proto::multigres::id::ComponentType;
+use crate::topology::proto::multigres::{
     ConsensusStatus, MultiPooler, PoolerPosition, PoolerServingStatus, PostgresAction, PostgresStatus,
     PrimaryConnInfo, RuleNumber, ShardRule, StandbyReplicationStatus, StatusResponse, TermRevocation,
 };
-use super::super::registered::Pooler;
-use super::*;
+use crate::topology::registered::Pooler;
 
 mod lost_rules;
 mod promises;
