@@ -1,4 +1,4 @@
-//! The way to a topology, with which every call begins.
+//! The address and the credentials of a topology. Every call begins with an [`Access`].
 
 use multigres_crds::names;
 
@@ -18,7 +18,7 @@ pub struct Access {
     pub address: String,
     /// Prefix of all keys.
     pub root: String,
-    /// Credentials, if it requires them.
+    /// Credentials for etcd, if it requires them.
     pub credentials: Option<ClientCredentials>,
     /// Credentials for the registered components, if they require them.
     pub components: Option<ComponentTls>,

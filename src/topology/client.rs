@@ -31,7 +31,7 @@ pub struct Topology {
 pub enum Mode {
     /// Running components.
     Online,
-    /// None, as on fake nodes. Everything is unknown, and nothing is written.
+    /// No component runs, as on fake nodes. Everything is unknown, and nothing is written.
     Absent,
     /// A test, which replaces some calls. The others answer as if the topology were absent.
     Simulated,

@@ -1,4 +1,4 @@
-//! Changes the primary and the cohort of a shard. Each call first asks the poolers again.
+//! Talks to the consensus of a shard's poolers. Each call that changes the primary or the cohort first observes them again.
 
 mod announcement;
 pub mod cohort;
@@ -32,10 +32,10 @@ use super::{Access, Client, Error, poolers, sql};
 
 /// Time after which a handover is postponed if its checkpoint has not ended, so that repairs get a turn.
 const CHECKPOINT: Duration = Duration::from_mins(10);
-/// The reason of such a handover.
+/// The message of a handover that is postponed because of its checkpoint.
 pub const POSTPONED: &str = "its checkpoint is still running, so the handover is postponed";
-/// Duration of a checkpoint in which clients leave little for the next one.
-const QUICK: Duration = Duration::from_secs(2);
+/// A checkpoint that is shorter than this is not repeated, because clients have written little in the meantime.
+const QUICK_CHECKPOINT: Duration = Duration::from_secs(2);
 /// Times for which a handover waits for the shutdown of a primary, with and without a checkpoint before. Its pooler first gives
 /// open transactions 3 s.
 const SHUTDOWN: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(4));
@@ -68,7 +68,7 @@ impl Consensus for Client {
         clients: &dyn DirectClients,
     ) -> Result<Option<String>, String> {
         let began = Instant::now();
-        // The standbys tell if it has returned.
+        // Do not wait for the unreachable primary again. If it has returned, its standbys show that.
         let lost = order
             .vacancy
             .as_ref()
@@ -76,7 +76,7 @@ impl Consensus for Client {
         let (poolers, unseen) = observe_without(global, shard, lost.map(|vacancy| vacancy.primary.as_str()))
             .await
             .map_err(|error| error.to_string())?;
-        // The orchestrators leave an election alone for 4 s from this time.
+        // Bring the time of the order up to date, because the orchestrators hold back for only 4 s from it.
         let order = &ElectionOrder { at: order.at + began.elapsed(), ..order.clone() };
         Box::pin(elect(&poolers, unseen.is_empty(), order, shard.durability_policy, clients)).await
     }
@@ -122,7 +122,7 @@ async fn write_checkpoints(primary: &Pooler) -> Result<(), String> {
             tracing::warn!(%error, "the handover begins without a checkpoint");
             return Ok(());
         }
-        if !(QUICK..last / 2).contains(&began.elapsed()) {
+        if !(QUICK_CHECKPOINT..last / 2).contains(&began.elapsed()) {
             return Ok(());
         }
         last = began.elapsed();
@@ -133,8 +133,8 @@ impl Access {
     /// Makes a standby the primary. Returns its pod, or the reason why this failed. Dropping the future leaves the
     /// shard without a primary until an election.
     ///
-    /// The primary first writes a checkpoint, so that it has little left to write while statements wait. The handover
-    /// waits for it until `hurry` is ready.
+    /// The primary first writes a checkpoint, so that it has little left to write while statements wait. Once `hurry`
+    /// is ready, the handover no longer waits for the checkpoint.
     pub async fn hand_over(
         &self,
         shard: &MultiShardSpec,
@@ -194,10 +194,11 @@ impl Access {
         let poolers = observe_poolers(self, shard).await?;
         let leader = leader_of(&poolers)?;
         let is_target = |observed: &&ObservedPooler| observed.record().id.as_ref() == Some(pooler);
-        let lost = poolers.iter().find(is_target).filter(|_| leader.pooler.id.as_ref() != Some(pooler));
-        let lost = lost.ok_or_else(|| Error::NotRegistered { what: format!("a standby {}", pooler.name) })?;
+        let found = poolers.iter().find(is_target).filter(|_| leader.pooler.id.as_ref() != Some(pooler));
+        let found =
+            found.ok_or_else(|| Error::NotRegistered { what: format!("a standby {}", pooler.name) })?;
         tokio::select! {
-            rewound = rewind::rewind(lost.record(), leader.pooler) => rewound,
+            rewound = rewind::rewind(found.record(), leader.pooler) => rewound,
             never = rewind::archive_continually(leader.pooler) => match never {},
         }
     }

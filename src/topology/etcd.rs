@@ -1,4 +1,4 @@
-//! A client of etcd with the few operations that records need.
+//! Talks to etcd. This file is the client, with the few operations that the records of Multigres need.
 
 pub mod desired;
 mod lookup;

@@ -1,4 +1,4 @@
-//! Runs the SQL of the controllers on the instances of a shard.
+//! Administers PostgreSQL through the poolers. This file runs the SQL of the controllers.
 
 pub mod administration;
 pub mod backups;
@@ -69,7 +69,7 @@ impl Sql for Client {
 }
 
 impl Access {
-    /// Ends the sessions of direct clients that have at least an age, unless the instance is a primary.
+    /// Ends the sessions of direct clients that are at least `age` old, unless the instance is a primary.
     pub async fn end_sessions(&self, standby: &PoolerId, age: Duration) -> Result<(), Error> {
         let query = format!(
             "{END_DIRECT_SESSIONS} and pg_catalog.pg_is_in_recovery() \

@@ -1,7 +1,7 @@
 //! Finds a primary of which the gateways know nothing.
 //!
-//! They follow the newest term that any pooler has announced. A pooler announces its own only if its promotion ends in time,
-//! and a standby only if it is told the rule before it has replayed it. Otherwise, only a new term helps.
+//! Gateways follow the newest term that any pooler has announced. A primary announces its term only if its promotion ends in
+//! time, and a standby only if it is told the rule before it replays it. If none has announced it, only a new term helps.
 
 use futures::future::join_all;
 
@@ -11,7 +11,7 @@ use crate::topology::registered::Pooler;
 use crate::topology::sql;
 
 const HEALTH: &str = "/multipoolerservice.MultiPoolerService/StreamPoolerHealth";
-/// True if a server was a standby since its start.
+/// Query: has this server been a standby since its start?
 const WAS_PROMOTED: &str = "select pg_catalog.pg_last_wal_receive_lsn() is not null";
 
 /// The pod of the primary, if no pooler announces its term.
@@ -23,7 +23,7 @@ pub async fn unannounced(poolers: &[ObservedPooler]) -> Option<String> {
     let calls: Vec<_> = answering.map(|observed| announced(observed.record())).collect();
     let terms: Option<Vec<i64>> = join_all(calls).await.into_iter().collect();
     let newest = terms?.into_iter().max().filter(|newest| *newest < term)?;
-    // If all have only restarted, gateways remember the primary, or find it in the topology.
+    // If the poolers have merely restarted, none announces a term. The gateways then remember the primary, or find it in etcd.
     (newest > 0 || sql::confirms(leader.pooler, WAS_PROMOTED).await).then(|| leader.pooler.pod().to_owned())
 }
 

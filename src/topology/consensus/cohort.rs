@@ -39,19 +39,19 @@ impl CohortLeader<'_> {
     }
 
     /// True if a pooler is in the cohort.
-    pub fn counts(&self, pooler: &MultiPooler) -> bool {
+    pub fn has_member(&self, pooler: &MultiPooler) -> bool {
         pooler.id.as_ref().is_some_and(|id| self.rule.cohort_members.contains(id))
     }
 
-    /// Makes a pooler follow this primary. One that was a primary rewinds its instance first.
+    /// Makes a pooler follow this primary. A former primary rewinds its instance first.
     pub async fn lead(&self, pooler: &Pooler) -> Result<(), Error> {
         let request = SetTermPrimaryRequest { leader: Some(self.address()), rule: Some(self.rule.clone()) };
         let SetTermPrimaryResponse {} = pooler.peer()?.call(SET_TERM_PRIMARY, request, REWIND).await?;
         Ok(())
     }
 
-    /// Makes this pooler tell the gateways that it leads, before it is promoted. It also tries to stream from a closed
-    /// port, until it is recruited again.
+    /// Makes this pooler announce itself to the gateways as the primary, before it is promoted. As a side effect, it tries
+    /// to stream from a closed port until it is recruited again.
     pub async fn announce(&self, bound: Duration) -> Result<(), Error> {
         let Id { component, cell, name } = self.pooler.id.clone().unwrap_or_default();
         let id = Some(MarkedId { component, cell, name, mark: true });

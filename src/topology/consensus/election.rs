@@ -18,13 +18,13 @@ use super::votes::Electorate;
 use crate::topology::proto::multigres::ShardRule;
 use crate::topology::registered::Pooler;
 
-/// Longest time for which an election waits for the instances without a vote, which the operator otherwise tells later.
-const OTHERS: Duration = Duration::from_secs(3);
+/// Longest time for which an election waits for the non-voters to follow. After that, a later pass tells them.
+const NON_VOTERS: Duration = Duration::from_secs(3);
 
 /// An election to hold.
 #[derive(Clone, Debug)]
 pub struct ElectionOrder {
-    /// The reason. None if the election of a half-promoted instance is repeated, which only that one may win.
+    /// The failure of the primary. None to repeat the election of a half-promoted instance, which is then the only candidate.
     pub vacancy: Option<Vacancy>,
     /// The pod that is to become the primary, unless another one is ahead of it.
     pub to: String,
@@ -32,18 +32,18 @@ pub struct ElectionOrder {
     pub at: jiff::Timestamp,
 }
 
-/// Returns the pod of the new primary, once the other voters follow it or have failed to. None if the poolers are no
-/// longer in the state of the order. `are_all` is false if a cell that does not answer may have further ones.
+/// Holds an election, and returns the pod of the new primary once the other voters follow it or have failed to. Returns
+/// None if the order is outdated. `sees_all_cells` is false if a cell does not answer, and so may hide further poolers.
 pub async fn elect(
     poolers: &[ObservedPooler],
-    are_all: bool,
+    sees_all_cells: bool,
     order: &ElectionOrder,
     policy: DurabilityPolicy,
     clients: &dyn DirectClients,
 ) -> Result<Option<String>, String> {
     let Some(rule) = outgoing_rule(poolers, order, policy) else { return Ok(None) };
     let whole = with_third_voter(poolers, rule);
-    if whole != *rule && !are_all {
+    if whole != *rule && !sees_all_cells {
         return Err("the cohort has only two members, and the topology of a cell does not answer".to_owned());
     }
     let mut electorate = Electorate::of(poolers, &whole, rule, policy).await;
@@ -78,10 +78,10 @@ pub async fn elect(
             tell(next, &demoted).await;
         }
     };
-    tokio::join!(serves, tell(next, &standbys), rewind, timeout(OTHERS, tell(next, &others))).0
+    tokio::join!(serves, tell(next, &standbys), rewind, timeout(NON_VOTERS, tell(next, &others))).0
 }
 
-/// The rule that the election ends, if it is still needed.
+/// The rule that the election ends. None if the election is no longer needed.
 fn outgoing_rule<'a>(
     poolers: &'a [ObservedPooler],
     order: &ElectionOrder,

@@ -1,8 +1,8 @@
 //! Hands the primary over through the poolers' consensus calls, as an orchestrator does in an election.
 //!
 //! A recruited primary drains, restarts as a standby, and answers that a planned failover is under way. So gateways
-//! hold statements until the next primary serves. If this process ends after any step, the next one or an orchestrator
-//! sees a primary that has resigned, and elects one.
+//! hold statements until the next primary serves. If the operator ends after any step, the next operator or an orchestrator
+//! sees a primary that has resigned, and holds an election.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,11 +26,11 @@ use crate::topology::sql;
 /// Longest time for which a handover waits for the replay of the standbys. PostgreSQL cancels a query that holds it up
 /// after 30 s.
 const REPLAY: Duration = Duration::from_secs(45);
-/// Lag of a standby with which a handover may begin.
+/// Greatest replay lag of a standby with which a handover may begin.
 const LAG: Duration = Duration::from_secs(2);
 /// Usual time until the nodes know that a Service leads to no pod.
 const CLOSING: Duration = Duration::from_millis(300);
-/// Ends the sessions of logical replication. PostgreSQL would not shut down before they have confirmed all changes. If a
+/// Ends the sessions of logical replication, because a shutdown waits until they have confirmed all changes. If a
 /// consumer reads nothing, the first signal only makes its session wait to send the error.
 const END_CONSUMERS: &str = "select pg_catalog.pg_terminate_backend(active_pid, 100) \
      or pg_catalog.pg_terminate_backend(active_pid) \
@@ -84,7 +84,7 @@ impl<'a> Handover<'a> {
         }
         let term = Term::after(leader.rule, poolers, order.at);
         let is_outside = |observed: &&ObservedPooler| {
-            observed.record().is_reader() || (observed.streams() && !leader.counts(observed.record()))
+            observed.record().is_reader() || (observed.streams() && !leader.has_member(observed.record()))
         };
         let outsiders = poolers.iter().filter(is_outside).map(ObservedPooler::record).collect();
         let standbys = standbys.into_iter().map(ObservedPooler::record).collect();
@@ -110,9 +110,9 @@ impl<'a> Handover<'a> {
         }
     }
 
-    /// Returns the pod of the new primary, once the other voters follow it or have failed to.
+    /// Hands over, and returns the pod of the new primary once the other voters follow it or have failed to.
     ///
-    /// If the primary has not shut down within `patience`, the standbys go on alone, as in an election. It is rewound later.
+    /// If the primary has not shut down within `patience`, the standbys elect without it, and it is rewound later.
     pub async fn carry_out(
         &self,
         shard: &MultiShardSpec,
@@ -121,14 +121,14 @@ impl<'a> Handover<'a> {
     ) -> Result<String, String> {
         let policy = shard.durability_policy;
         let rule = self.term.outgoing();
-        self.dismiss(shard.is_direct().then_some(clients)).await;
+        self.end_sessions(shard.is_direct().then_some(clients)).await;
         tracing::info!(from = self.order.from, to = self.order.to, "handover: recruiting the primary");
-        // In a task of its own, the call continues whatever happens here.
+        // The demotion runs in a task of its own, so that it continues if this future is dropped.
         let (term, former) = (self.term.clone(), self.leader.pooler.clone());
         let demotion = tokio::spawn(async move { term.recruit(&former, DEMOTION).await });
         let demotion = demotion.map(|ended| ended.unwrap_or_else(|error| Err(error.to_string()))).shared();
-        // A primary sends all of its WAL when it shuts down. Its restart then takes more than a second, because pgctld
-        // checks only once in a second if PostgreSQL is up.
+        // The end of the streams suffices, because a primary sends all of its WAL when it shuts down. Its restart would
+        // take more than another second, because pgctld checks only once in a second if PostgreSQL is up.
         let cells: BTreeSet<_> =
             self.standbys.iter().filter_map(|standby| Some(&standby.id.as_ref()?.cell)).collect();
         let is_left_behind = tokio::select! {
@@ -159,8 +159,8 @@ impl<'a> Handover<'a> {
         let next = CohortLeader { pooler: primary, rule: &rule };
         let recruited = self.voters().zip(&cohort).filter(|(_, voter)| voter.recruited.is_some());
         let recruited: Vec<_> = recruited.map(|(pooler, _)| pooler).collect();
-        // While its pooler rewinds the former primary, it claims to serve writes again. Gateways would believe this,
-        // unless they know the successor. So if the promotion needs the former primary, the successor says so first.
+        // During its rewind, the former primary claims to serve writes again, and gateways believe it unless they know the
+        // successor. So if the promotion needs the former primary, the successor first announces itself.
         let is_announced = needs_primary && chosen.pod != self.order.from;
         if is_announced && let Err(error) = next.announce(RECRUITMENT).await {
             tracing::warn!(%error, "the new primary was not announced");
@@ -192,9 +192,9 @@ impl<'a> Handover<'a> {
         tokio::join!(serves, tell(next, &self.standbys), outsiders, former).0
     }
 
-    /// Ends the sessions for which the demotion of the primary would wait. Direct clients are kept away first, because it
-    /// restarts as a standby, on which they could not write.
-    async fn dismiss(&self, clients: Option<&dyn DirectClients>) {
+    /// Ends the sessions for which the demotion of the primary would wait. New connections of direct clients are refused
+    /// first, because the primary restarts as a standby, on which they could not write.
+    async fn end_sessions(&self, clients: Option<&dyn DirectClients>) {
         let mut statements = vec![END_CONSUMERS];
         if let Some(clients) = clients {
             clients.lead_to(None).await;
@@ -215,9 +215,9 @@ impl<'a> Handover<'a> {
 async fn catch_up(standby: &Pooler, primary: &Pooler) {
     let mut goal = None;
     // A primary that refuses queries also refuses writes.
-    while let Some(written) = position(primary, "select pg_catalog.pg_current_wal_flush_lsn()").await {
+    while let Some(written) = query_lsn(primary, "select pg_catalog.pg_current_wal_flush_lsn()").await {
         let (wanted, since) = *goal.get_or_insert((written, Instant::now()));
-        if position(standby, "select pg_catalog.pg_last_wal_replay_lsn()").await < Some(wanted) {
+        if query_lsn(standby, "select pg_catalog.pg_last_wal_replay_lsn()").await < Some(wanted) {
             sleep(LAG / 10).await;
         } else if since.elapsed() < LAG {
             return;
@@ -227,7 +227,7 @@ async fn catch_up(standby: &Pooler, primary: &Pooler) {
     }
 }
 
-async fn position(pooler: &Pooler, query: &str) -> Option<u64> {
+async fn query_lsn(pooler: &Pooler, query: &str) -> Option<u64> {
     lsn(&sql::ask(pooler, query).await.ok()?)
 }
 

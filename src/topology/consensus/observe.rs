@@ -15,11 +15,11 @@ use crate::topology::proto::multigres::{Status, StatusResponse};
 use crate::topology::registered::Pooler;
 use crate::topology::{Access, Client, Error, poolers, sql};
 
-/// True if an instance hears neither a primary nor a synchronous standby. The pooler of a primary writes a heartbeat each second.
+/// Query: does this instance hear neither a primary nor a synchronous standby? A primary writes a heartbeat each second.
 const IS_QUIET: &str = "select not exists (select from pg_catalog.pg_stat_wal_receiver \
                         where status = 'streaming' and pg_catalog.now() - last_msg_receipt_time < '3 s') \
                         and not exists (select from pg_catalog.pg_stat_replication where sync_priority > 0)";
-/// True if a standby was started with a wrong password. See `pooler_role/pgpass.sh`.
+/// Query: was this standby started with a wrong password? See `pooler_role/pgpass.sh`.
 const HAS_WRONG_PASSWORD: &str =
     "select pg_catalog.pg_read_file('/data/pgbackrest/pgbackrest.pgpass.wrong', 0, 0, true) is not null";
 
@@ -46,7 +46,7 @@ pub async fn observe_poolers(global: &Access, shard: &MultiShardSpec) -> Result<
     Ok(observe_without(global, shard, None).boxed().await?.0)
 }
 
-/// Like that, but does not wait again for a pod that has just been unreachable. Also names the cells that did not answer.
+/// Like [`observe_poolers`], but takes the `lost` pod as unreachable without a call. Also returns the cells that did not answer.
 pub async fn observe_without(
     global: &Access,
     shard: &MultiShardSpec,
@@ -74,12 +74,14 @@ pub async fn observe_without(
     let has_own_role = shard.pods.has(Feature::PoolerRole);
     let is_single = shard.durability_policy.is_single();
     let mut poolers = join_all(
-        registered.into_iter().map(|pooler| ask(pooler.with_own_role(has_own_role), lost, is_single)),
+        registered
+            .into_iter()
+            .map(|pooler| observe_pooler(pooler.with_own_role(has_own_role), lost, is_single)),
     )
     .await;
-    let unknown = Box::pin(announcement::unannounced(&poolers)).await;
+    let unannounced = Box::pin(announcement::unannounced(&poolers)).await;
     for observed in &mut poolers {
-        observed.is_unannounced = unknown.as_deref() == Some(observed.record().pod());
+        observed.is_unannounced = unannounced.as_deref() == Some(observed.record().pod());
     }
     let is_vacant = vacancy(&poolers, shard.durability_policy).is_some();
     let primary = leader(&poolers).cloned();
@@ -87,13 +89,13 @@ pub async fn observe_without(
         // A voter that is cut off from its primary still claims to stream for a minute.
         let lags = !observed.record().is_reader()
             && primary.as_ref().is_some_and(|primary| observed.lag(primary) > 0);
-        ask_further(observed, is_vacant || lags)
+        diagnose(observed, is_vacant || lags)
     });
     Ok((join_all(further).await, unseen))
 }
 
-/// Asks an instance what its status does not tell: if it still hears others although it `may_be_cut_off`, or why it does not stream.
-async fn ask_further(observed: ObservedPooler, may_be_cut_off: bool) -> ObservedPooler {
+/// Adds facts that the status lacks: whether an instance that `may_be_cut_off` still hears others, or why it does not stream.
+async fn diagnose(observed: ObservedPooler, may_be_cut_off: bool) -> ObservedPooler {
     if may_be_cut_off && (observed.streams() || observed.is_promoted()) {
         let is_quiet = sql::confirms(observed.record(), IS_QUIET).await;
         return ObservedPooler { is_quiet, ..observed };
@@ -106,7 +108,7 @@ async fn ask_further(observed: ObservedPooler, may_be_cut_off: bool) -> Observed
 }
 
 /// Asks a pooler for its status. If it does not answer, or cannot log in to PostgreSQL, looks for the reason.
-async fn ask(pooler: Pooler, lost: Option<&str>, is_single: bool) -> ObservedPooler {
+async fn observe_pooler(pooler: Pooler, lost: Option<&str>, is_single: bool) -> ObservedPooler {
     if lost == Some(pooler.pod()) {
         return ObservedPooler { is_unreachable: true, ..ObservedPooler::new(pooler, None) };
     }
@@ -114,7 +116,7 @@ async fn ask(pooler: Pooler, lost: Option<&str>, is_single: bool) -> ObservedPoo
     if let Err(error) = &answer {
         tracing::debug!(%error, pod = pooler.pod(), "its status is not known");
     }
-    // pgctld reports a server that recovers as stopped.
+    // pgctld reports a server in crash recovery as stopped. Only a login shows that it runs.
     let has_no_session = |status: &Status| status.is_kept_out() || (is_single && status.is_stopped());
     let kept_out = |answer: &StatusResponse| answer.status.as_ref().is_some_and(has_no_session);
     let login_failure =

@@ -1,4 +1,4 @@
-//! Calls to poolers that repair an instance.
+//! Rewinds a standby whose WAL has diverged from that of its primary.
 
 use std::convert::Infallible;
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! Determines the roles in a shard from the status of its poolers.
 //!
-//! Pure. The registrations are not enough: a recreated old primary registers as a primary, although there is another
+//! This module does no I/O. Registrations are not enough: a recreated old primary registers as a primary, although there is another
 //! one. The consensus decides, and every pooler knows the part of it that is stored in its PostgreSQL.
 
 mod lost_rule;
@@ -71,14 +71,14 @@ pub fn roles(
         promised: poolers.iter().filter_map(ObservedPooler::promised).max(),
         serving_writes,
         initialized: initialized(poolers, &unseen),
-        members: members(poolers, leader),
+        members: pooler_states(poolers, leader),
         former: poolers.iter().filter(is_former).map(|observed| observed.id().into()).collect(),
         unseen,
     }
 }
 
-/// True if a shard has data, according to the current observations. Poolers that ran before leave their
-/// registrations.
+/// True if a shard has data, according to the current observations. False only if no pooler is registered, because
+/// every pooler that has run leaves its registration behind.
 fn initialized(poolers: &[ObservedPooler], unseen: &[String]) -> Truth {
     if poolers.iter().any(ObservedPooler::has_data) {
         Truth::True
@@ -97,7 +97,7 @@ fn acknowledged(leader: &ObservedPooler, poolers: &[ObservedPooler], durability:
     let counts = |member: &&Id| **member != id && (durability.is_met_in(1) || member.cell != id.cell);
     let cohort = leader.rule().map_or(&[][..], |rule| &rule.cohort_members);
     if durability.is_single() && matches!(cohort, [only] if *only == id) {
-        // Its pooler notices only after some seconds that PostgreSQL has started as a primary.
+        // The pooler of a single instance notices only after some seconds that PostgreSQL has started as a primary.
         return if leader.record.r#type() == PoolerType::Primary { Truth::True } else { Truth::Unknown };
     }
     let seen = |member: &Id| poolers.iter().find(|observed| observed.id() == *member);
@@ -136,7 +136,10 @@ fn lost_primary(poolers: &[ObservedPooler]) -> Option<(String, i64)> {
     poolers.iter().all(|one| one.promised() <= Some(term)).then(|| (lost.record.pod().to_owned(), term))
 }
 
-fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTreeMap<String, PoolerState> {
+fn pooler_states(
+    poolers: &[ObservedPooler],
+    leader: Option<&ObservedPooler>,
+) -> BTreeMap<String, PoolerState> {
     let cohort = leader.and_then(ObservedPooler::rule).map_or(&[][..], |rule| &rule.cohort_members);
     let leader_term = leader.and_then(ObservedPooler::term);
     let [leader_id, half_promoted] = [leader, half_promoted(poolers)].map(|one| one.map(ObservedPooler::id));
@@ -162,7 +165,7 @@ fn members(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTree
             stopped: observed.status().is_some_and(Status::is_stopped),
             is_recovering: observed.status().is_some_and(Status::is_stopped)
                 && observed.login_failure == Some(LoginFailure::Refused),
-            has_taken_part: observed.is_member() && observed.term() <= leader_term,
+            has_taken_part: observed.has_taken_part() && observed.term() <= leader_term,
             abandoned: role == Role::Standby && leader_term.is_some_and(|term| observed.is_abandoned(term)),
             is_half_promoted: half_promoted.as_ref() == Some(&id),
             unsure: observed.is_unsure(),

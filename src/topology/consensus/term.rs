@@ -30,14 +30,14 @@ const PROPOSE: &str = "/consensus.MultiPoolerConsensus/Propose";
 pub const DEMOTION: Duration = Duration::from_mins(2);
 /// Time for the monitor of a demoted pooler to end its last round. A rewind during a round deadlocks the pooler.
 pub const MONITOR_ROUND: Duration = Duration::from_secs(1);
-/// Longest time for which a standby replays its last WAL.
+/// Longest time for which a vote waits for a standby to replay its remaining WAL.
 pub const RECRUITMENT: Duration = Duration::from_secs(20);
 /// Interval at which a standby is asked while clients wait for it.
 pub const POLL: Duration = Duration::from_millis(50);
 /// Interval at which the standbys try to stream during a promotion. By themselves, they wait 5 s after a failure.
 const RECONNECT: Duration = Duration::from_millis(500);
 /// Number of terms by which the operator gets ahead of the orchestrators.
-const LEAD: i64 = 5;
+const TERMS_AHEAD: i64 = 5;
 /// Age up to which a promise keeps an orchestrator from electing.
 const RECENT_SECONDS: i64 = 4;
 
@@ -45,12 +45,12 @@ const POSITION: &str = "select pg_catalog.json_build_array(coordinator_term, lea
                         pg_catalog.pg_last_wal_replay_lsn()) from multigres.current_rule";
 const RELOAD: &str = "select pg_catalog.pg_reload_conf()";
 
-/// The term after that of a rule.
+/// A new term, which ends the outgoing rule.
 #[derive(Clone)]
 pub struct Term {
     outgoing: ShardRule,
     revocation: TermRevocation,
-    /// The voter whose promise has a later time.
+    /// The voter whose promise is dated later than the others. See [`Self::ahead_of_orchestrators`].
     postdated: Option<Id>,
 }
 
@@ -70,10 +70,10 @@ impl Term {
         Self { outgoing: rule.clone(), revocation, postdated: None }
     }
 
-    /// Keeps orchestrators from competing, which try again each second once their turn has come. Until they see this term,
-    /// theirs are lower. Then they wait while any promise is recent, so that of one `voter` is dated later than the others.
+    /// Keeps the orchestrators from competing, although they retry each second. The term skips ahead, so that theirs are lower
+    /// until they see it. From then on they wait while any promise is recent, so the promise of one `voter` is postdated.
     pub fn ahead_of_orchestrators(mut self, voter: Option<Id>, now: jiff::Timestamp) -> Self {
-        self.revocation.revoked_below_term += LEAD;
+        self.revocation.revoked_below_term += TERMS_AHEAD;
         self.revocation.coordinator_initiated_at = Some(timestamp(now));
         Self { postdated: voter, ..self }
     }
@@ -88,7 +88,7 @@ impl Term {
         revocation
     }
 
-    /// The number of the rule that it ends.
+    /// The number of the rule that this term ends.
     pub fn outgoing(&self) -> (i64, i64) {
         let number = self.outgoing.rule_number.unwrap_or_default();
         (number.coordinator_term, number.leader_subterm)
@@ -120,7 +120,7 @@ impl Term {
         timeout(RECRUITMENT, vote).await.unwrap_or_else(|_| Err(STILL_REPLAYING.to_owned()))
     }
 
-    /// Like that, but asks again while the standby replays its WAL.
+    /// Like [`Self::vote`], but asks again while the standby replays its WAL.
     pub async fn await_vote(&self, standby: &Pooler) -> Result<Position, String> {
         let began = Instant::now();
         loop {
@@ -144,14 +144,14 @@ impl Term {
         }
     }
 
-    /// Promotes one of the `recruited` voters. This ends only once another one follows it.
+    /// Promotes one of the `recruited` voters. The call returns only once another voter follows it.
     pub async fn promote(
         &self,
         next: CohortLeader<'_>,
         recruited: &[&Pooler],
         policy: DurabilityPolicy,
     ) -> Result<(), String> {
-        // A demoted primary refuses this, and still has the setting.
+        // A demoted primary refuses the statement, but still has the setting from before.
         if let Err(error) = require_standbys(next, policy).await {
             tracing::debug!(%error, "the synchronous standbys are left to the pooler");
         }
@@ -192,7 +192,7 @@ pub fn voter(pooler: &Pooler, vote: Result<Position, String>) -> Voter {
     Voter { pod: pooler.pod().to_owned(), cell: pooler.id.clone().unwrap_or_default().cell, recruited }
 }
 
-/// Tells poolers about their new primary. Those that do not answer are told later.
+/// Tells poolers about their new primary. A later pass tells those that do not answer.
 pub async fn tell(next: CohortLeader<'_>, poolers: &[&Pooler]) {
     let others = poolers.iter().filter(|pooler| pooler.id != next.pooler.id);
     let calls: Vec<_> = others.map(|pooler| unless_lost(pooler, next.lead(pooler))).collect();
@@ -202,7 +202,7 @@ pub async fn tell(next: CohortLeader<'_>, poolers: &[&Pooler]) {
 }
 
 async fn replayed_position(standby: &Pooler) -> Option<Position> {
-    // In one query, the rule would be read before the end of the replay is known.
+    // Two queries are needed: a single one could read the rule before the replay has ended.
     sql::confirms(standby, HAS_REPLAYED).await.then_some(())?;
     let (term, subterm, end): (i64, i64, String) =
         serde_json::from_str(&sql::ask(standby, POSITION).await.ok()?).ok()?;
@@ -219,7 +219,7 @@ pub async fn require_standbys(next: CohortLeader<'_>, policy: DurabilityPolicy) 
     sql::ask(next.pooler, RELOAD).await.map(drop)
 }
 
-/// Ends the pauses between the attempts of standbys to stream.
+/// Makes standbys try to stream again and again. A reload ends their pause after a failed attempt.
 async fn wake(standbys: &[&Pooler]) -> Infallible {
     loop {
         sleep(RECONNECT).await;

@@ -14,11 +14,11 @@ use crate::topology::proto::multigres::{Id, ShardRule};
 use crate::topology::registered::Pooler;
 use crate::topology::sql;
 
-/// True if a standby waits for more WAL, and not because `restore_wal.sh` has got no answer from the repository.
+/// Query: has this standby reached the end of the archive? It must wait for more WAL, without a recent timeout of `restore_wal.sh`.
 const HAS_READ_ARCHIVE: &str = "select wait_event in ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream') \
      and coalesce(pg_catalog.now() - modification > '15 s', true) \
      from pg_catalog.pg_stat_activity, pg_catalog.pg_stat_file('../archive-timeout', true) where backend_type = 'startup'";
-/// A new copy votes while this file is recent, and not empty. See `votes.sql`.
+/// A new copy of a backup may vote only while this file is recent and not empty. See `votes.sql`.
 const MAY_VOTE: &str = "/data/may-vote";
 
 /// The members of a cohort.
@@ -29,18 +29,18 @@ pub struct Electorate<'a> {
 
 struct Member<'a> {
     id: &'a Id,
-    /// None if it cannot vote.
+    /// The member's pooler. None if it cannot vote.
     observed: Option<&'a ObservedPooler>,
     /// True for a new copy of a backup.
     is_copy: bool,
     /// False for a third voter that is outside of the cohort, and so has acknowledged no commit.
     has_acknowledged: bool,
-    /// Its position. Before the first vote, that is the one in its status.
+    /// The member's WAL position, or why it has not voted. Before the first vote, the position comes from its status.
     vote: Result<Position, String>,
 }
 
 impl<'a> Electorate<'a> {
-    /// The cohort of `whole`, which is that of `outgoing`, or has its third voter back.
+    /// The members of the rule `whole`. Its cohort is that of `outgoing`, possibly with the third voter added back.
     pub async fn of(
         poolers: &'a [ObservedPooler],
         whole: &'a ShardRule,
@@ -82,8 +82,8 @@ impl<'a> Electorate<'a> {
         }
         self.check_copies()?;
         // If two volumes are lost, the archive may have the last copy of a commit.
-        let needs_archive = self.emptied().len() > 1;
-        // One after the other, so that no orchestrator can elect with the copies alone.
+        let needs_archive = self.with_new_volumes().len() > 1;
+        // The copies vote one after the other, so that no orchestrator can elect with the copies alone.
         for member in &mut self.members {
             if let Some(copy) = member.observed.filter(|_| member.is_copy) {
                 member.vote = vote_of_copy(&term, copy, needs_archive).await;
@@ -116,15 +116,17 @@ impl<'a> Electorate<'a> {
     }
 
     /// The pods that may have acknowledged commits with a former volume.
-    fn emptied(&self) -> Vec<&'a str> {
+    fn with_new_volumes(&self) -> Vec<&'a str> {
         let members = self.members.iter().filter(|member| member.has_acknowledged && member.is_copy);
         members.filter_map(|member| Some(member.observed?.record().pod())).collect()
     }
 
     /// Fails if the votes of new copies could hide a commit that an absent member still has.
     fn check_copies(&self) -> Result<(), String> {
-        let emptied = self.emptied();
-        let Some(pod) = emptied.first().filter(|_| needs_absent_voter(&self.voters(), self.policy, &emptied))
+        let with_new_volumes = self.with_new_volumes();
+        let Some(pod) = with_new_volumes
+            .first()
+            .filter(|_| needs_absent_voter(&self.voters(), self.policy, &with_new_volumes))
         else {
             return Ok(());
         };
@@ -138,7 +140,7 @@ impl<'a> Electorate<'a> {
 impl<'a> Member<'a> {
     async fn new(id: &'a Id, observed: Option<&'a ObservedPooler>, outgoing: &ShardRule) -> Self {
         let answer = async { sql::ask(observed?.record(), IS_NEW_COPY).await.ok() }.await;
-        // The pooler of a demoted primary refuses queries. Any other might be a copy.
+        // A member that refuses the query might be a new copy, so it gets no vote. Only a demoted primary is expected to refuse.
         let observed = observed.filter(|observed| answer.is_some() || observed.is_demoted_by_vote());
         let is_copy = answer.is_some_and(|answer| answer == "t");
         let vote = observed.and_then(ObservedPooler::position).ok_or_else(|| "it does not answer".to_owned());
@@ -148,13 +150,13 @@ impl<'a> Member<'a> {
     async fn vote_unless_copy(&mut self, term: &Term) {
         match self.observed {
             Some(_) if self.is_copy => self.vote = Err("it is a new copy".to_owned()),
-            Some(observed) => self.vote = vote(term, observed).await,
+            Some(observed) => self.vote = vote_of(term, observed).await,
             None => {}
         }
     }
 }
 
-/// Permits one vote of a new copy. After that, it fetches no more of the archive.
+/// Permits one vote of a new copy. After its vote, the copy fetches no more WAL from the archive.
 async fn vote_of_copy(term: &Term, copy: &ObservedPooler, needs_archive: bool) -> Result<Position, String> {
     let has_read = async {
         while needs_archive && !sql::confirms(copy.record(), HAS_READ_ARCHIVE).await {
@@ -164,13 +166,13 @@ async fn vote_of_copy(term: &Term, copy: &ObservedPooler, needs_archive: bool) -
     timeout(BOUND, has_read).await.map_err(|_| "it has not reached the end of the archive")?;
     let permit = |may_vote: bool| format!("copy (select where {may_vote}) to '{MAY_VOTE}'");
     sql::ask(copy.record(), &permit(true)).await.map_err(|error| error.to_string())?;
-    let vote = vote(term, copy).await;
-    // After a failure, the permission expires.
+    let vote = vote_of(term, copy).await;
+    // If the withdrawal fails, the permission expires by itself.
     drop(sql::ask(copy.record(), &permit(false)).await);
     vote
 }
 
-async fn vote(term: &Term, observed: &ObservedPooler) -> Result<Position, String> {
+async fn vote_of(term: &Term, observed: &ObservedPooler) -> Result<Position, String> {
     if !observed.is_demoted_by_vote() {
         return term.vote(observed.record()).await;
     }

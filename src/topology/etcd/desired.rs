@@ -1,7 +1,7 @@
 //! The records that the operator writes into the topology, and their keys.
 //!
-//! Pure: records are computed from child resources. All other records belong to the components, and that of
-//! a pooler is written only if it was lost.
+//! The records are computed from child resources, without I/O. All other records belong to the components. The operator
+//! writes a pooler's record only if it was lost.
 
 use multigres_crds::v1alpha1::{Backup, DurabilityPolicy as Durability, MultiCellSpec, MultiShardSpec};
 

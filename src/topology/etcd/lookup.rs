@@ -11,10 +11,10 @@ use crate::topology::proto::multigres::Cell;
 use crate::topology::registered::Pooler;
 use crate::topology::{Access, Error};
 
-/// The root of a cell that only makes the gateways connect again.
+/// The root of a temporary cell (`reconnect.rs`) in the tenant's own etcd.
 pub(super) const NO_ROOT: &str = ".";
-/// Part of the root of such a cell in an external etcd.
-pub(super) const TEMPORARY: &str = "/~reconnect/";
+/// Part of the root of a temporary cell in an external etcd.
+pub(super) const TEMPORARY_ROOT: &str = "/~reconnect/";
 
 impl Access {
     pub(in crate::topology) async fn cell(&self, name: &str) -> Result<Self, Error> {
@@ -27,7 +27,7 @@ impl Access {
 
     pub(super) async fn cells(&self) -> Result<Vec<Cell>, Error> {
         let mut cells: Vec<Cell> = self.list("cells", "/Cell").await?;
-        cells.retain(|cell| cell.root != NO_ROOT && !cell.root.contains(TEMPORARY));
+        cells.retain(|cell| cell.root != NO_ROOT && !cell.root.contains(TEMPORARY_ROOT));
         Ok(cells)
     }
 

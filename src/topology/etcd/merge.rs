@@ -15,9 +15,9 @@ pub type WireFields = &'static [(u32, Owned)];
 /// The part of a field that the operator owns.
 #[derive(Clone, Copy, Debug)]
 pub enum Owned {
-    /// All of it, with every occurrence.
+    /// The whole field, with every occurrence.
     Value,
-    /// These fields of the message in it.
+    /// The listed fields of the nested message.
     Message(WireFields),
 }
 

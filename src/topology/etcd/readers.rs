@@ -13,8 +13,8 @@ use super::root;
 use crate::topology::proto::multigres::Cell;
 use crate::topology::{Access, Error};
 
-/// Writes the records that differ, if a shard has readers. They stay when it no longer has any, because gateways and
-/// readers that terminate still use them.
+/// Writes the missing or outdated records of the readers' root, if a shard has readers. The records stay after the last
+/// reader is removed, because gateways and terminating readers still use them.
 pub async fn ensure(global: &Access, shard: &MultiShardSpec) -> Result<(), Error> {
     let root = global.of_readers().root;
     let own = shard.pools.iter().filter(|pool| shard.has_readers_in(pool)).map(|pool| {

@@ -1,9 +1,9 @@
 //! Makes the gateways close their connection to a pooler, and open another one.
 //!
-//! A gateway does so if a registration is removed and written again. So another cell exists for a moment, in which the pooler's
-//! id is registered and removed. Multigres v0.1.0 notices a removal in only two cases:
+//! A gateway does so if a registration is removed and written again. So the operator creates a temporary cell, and registers
+//! and removes the pooler's id there. Multigres v0.1.0 notices a removal in only two cases:
 //!
-//! - The key begins with `poolers/`. That is outside of the tenant's root, so it is used only in an etcd of its own.
+//! - The key begins with `poolers/`. That is outside of the tenant's root, so it is used only in the tenant's own etcd.
 //! - The gateway lists the cell again, because it has found the cell's record changed. It reads these records whenever it must
 //!   forward a cancel request to a gateway that it does not know. So this way needs a connection to each gateway.
 
@@ -19,15 +19,15 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use super::desired::{cell_key, pooler_key};
-use super::lookup::{NO_ROOT, TEMPORARY, decode};
+use super::lookup::{NO_ROOT, TEMPORARY_ROOT, decode};
 use super::{Etcd, root};
 use crate::topology::proto::multigres::{Cell, Id, MultiPooler};
 use crate::topology::{Access, Error};
 
 /// Time for the gateways to watch a new cell, and to act on a removal.
 const NOTICE: Duration = Duration::from_millis(600);
-/// Beginning of the temporary cell's name. Gateways read the cells in the order of their names, and the etcd of another may hang.
-const PREFIX: &str = "0-reconnect-";
+/// Beginning of the temporary cell's name. It sorts first, because gateways read cells by name, and another cell's etcd may hang.
+const CELL_PREFIX: &str = "0-reconnect-";
 
 impl Access {
     /// Ends the statements that wait in the gateways for one of the tenant's poolers. `gateways` finds their addresses for clients.
@@ -44,11 +44,11 @@ impl Access {
         Ok(())
     }
 
-    /// Removes what an interrupted call has left for one of these poolers.
+    /// Removes the temporary cells that an interrupted [`Self::reconnect_gateways`] has left for these poolers.
     pub async fn finish_reconnecting(&self, poolers: &[&PoolerId]) -> Result<(), Error> {
-        let left = self.etcd()?.list(&format!("{}/cells/{PREFIX}", self.root)).await?;
+        let left = self.etcd()?.list(&format!("{}/cells/{CELL_PREFIX}", self.root)).await?;
         for pooler in poolers {
-            let key = cell_key(&self.root, &format!("{PREFIX}{}", pooler.name));
+            let key = cell_key(&self.root, &format!("{CELL_PREFIX}{}", pooler.name));
             if left.iter().any(|found| found.key == key.as_bytes()) {
                 TemporaryCell::of(self, pooler).await?.end().await?;
             }
@@ -61,7 +61,7 @@ impl Access {
 struct TemporaryCell {
     etcd: Etcd,
     cell: Cell,
-    /// The keys of its record, for the gateways without and with readers.
+    /// The keys of the cell's record, for the gateways without and with readers.
     keys: [String; 2],
     /// The key of the stand-in.
     stand_in: String,
@@ -70,20 +70,20 @@ struct TemporaryCell {
 }
 
 impl TemporaryCell {
-    /// Writes nothing.
+    /// Determines the cell and its keys for a pooler. Writes nothing.
     async fn of(global: &Access, pooler: &PoolerId) -> Result<Self, Error> {
         let (id, etcd) = (&Id::from(pooler), global.etcd()?);
-        let root = if root::is_at_home(global, &etcd).await {
+        let root = if root::is_own_etcd(global, &etcd).await {
             NO_ROOT.to_owned()
         } else {
             root::check(global, &etcd).await?;
-            format!("{}{TEMPORARY}{}", global.root, id.name)
+            format!("{}{TEMPORARY_ROOT}{}", global.root, id.name)
         };
-        let home = global.cell(&id.cell).await?;
-        let original = (home.etcd()?, pooler_key(&home.root, id));
-        // The record of the cell may lead anywhere.
-        root::check(&home, &original.0).await?;
-        let name = format!("{PREFIX}{}", id.name);
+        let own_cell = global.cell(&id.cell).await?;
+        let original = (own_cell.etcd()?, pooler_key(&own_cell.root, id));
+        // Users can edit the cell's record, so it may name another cluster's root.
+        root::check(&own_cell, &original.0).await?;
+        let name = format!("{CELL_PREFIX}{}", id.name);
         Ok(Self {
             etcd,
             keys: [&global.root, &global.of_readers().root].map(|root| cell_key(root, &name)),
@@ -97,11 +97,11 @@ impl TemporaryCell {
         })
     }
 
-    /// Registers the stand-in and removes it. These `gateways` are made to list the cell again.
+    /// Registers the stand-in and removes it. If `gateways` are given, makes them list the cell again.
     async fn remove_pooler(&self, gateways: Option<Vec<SocketAddr>>) -> Result<(), Error> {
         let Self { etcd, cell, keys, stand_in, original: (records, key) } = self;
         let Some(found) = records.get(key).await? else { return Ok(()) };
-        // Without a database, no component uses it. But a gateway that starts now keeps the first address that it sees.
+        // No component uses a stand-in without a database. It has the real address, because a new gateway keeps the first it sees.
         let MultiPooler { id, hostname, port_map, .. } = decode(&found)?;
         put(etcd, keys, cell).await?;
         put(etcd, &[stand_in], &MultiPooler { id, hostname, port_map, ..MultiPooler::default() }).await?;
@@ -120,7 +120,7 @@ impl TemporaryCell {
         for key in self.keys.iter().rev().chain([&self.stand_in]) {
             self.etcd.delete(key).await?;
         }
-        // If the pooler writes its record meanwhile, that has the same effect.
+        // Write the pooler's record again, unchanged. A conflict is harmless: the pooler's own write has the same effect.
         let (records, key) = &self.original;
         if let Some(found) = records.get(key).await? {
             records.put_if(key, found.value, found.mod_revision).await?;
@@ -129,7 +129,7 @@ impl TemporaryCell {
     }
 }
 
-/// Writes a record to some keys, which an interrupted call may have left.
+/// Writes a record to some keys. They may exist already, after an interrupted call.
 async fn put(etcd: &Etcd, keys: &[impl AsRef<str> + Sync], record: &impl Message) -> Result<(), Error> {
     for key in keys {
         let revision = etcd.get(key.as_ref()).await?.map_or(0, |found| found.mod_revision);

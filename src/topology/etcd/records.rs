@@ -186,7 +186,7 @@ impl Access {
         Ok(())
     }
 
-    /// Registers one of the tenant's poolers as it describes itself, unless it has a record. Returns true if it did.
+    /// Writes the missing record of one of the tenant's poolers, from its own status. Returns false if it has a record.
     pub async fn register_pooler(&self, shard: &MultiShardSpec, hostname: String) -> Result<bool, Error> {
         self.check_online()?;
         let record = pooler_record(shard, hostname);
@@ -195,15 +195,15 @@ impl Access {
         let id = answer.consensus_status.and_then(|consensus| consensus.id).ok_or_else(unknown)?;
         let cell = self.cell(&id.cell).await?;
         let (etcd, key) = (cell.etcd()?, pooler_key(&cell.root, &id));
-        // The record of the cell may lead anywhere.
+        // Users can edit the cell's record, so it may name another cluster's root.
         root::check(&cell, &etcd).await?;
         let record =
             MultiPooler { id: Some(id), r#type: answer.status.unwrap_or_default().pooler_type, ..record };
         etcd.put_if(&key, record.encode_to_vec(), 0).await
     }
 
-    /// Removes the registration of a pooler from a cell, if it is the tenant's. The record of the cell may
-    /// lead anywhere.
+    /// Removes the registration of a pooler from a cell, if it is the tenant's. The cell's record may name the root of
+    /// another cluster.
     pub(in crate::topology) async fn deregister(&self, id: &Id) -> Result<(), Error> {
         let (etcd, key) = (self.etcd()?, pooler_key(&self.root, id));
         let Some(found) = etcd.get(&key).await? else { return Ok(()) };

@@ -38,31 +38,31 @@ pub async fn claim(access: &Access, etcd: &Etcd) -> Result<(), Error> {
 
 /// Removes the tenant's mark if the root has no records of cells and databases.
 pub async fn release(access: &Access, etcd: &Etcd) -> Result<(), Error> {
-    let (keys, key) = (below(access, etcd).await?, mark_key(&access.root));
-    let is_used = ["/Cell", "/Database"].iter().any(|file| named(&keys, file).next().is_some());
+    let (keys, key) = (keys_below(access, etcd).await?, mark_key(&access.root));
+    let is_used = ["/Cell", "/Database"].iter().any(|file| ending_in(&keys, file).next().is_some());
     let mark = keys.iter().find(|found| found.key == key.as_bytes());
-    if let Some(mark) = mark.filter(|mark| !is_used && agreed(access, mark).is_some()) {
+    if let Some(mark) = mark.filter(|mark| !is_used && own_mark(access, mark).is_some()) {
         etcd.delete_if(&key, mark.mod_revision).await?;
     }
     Ok(())
 }
 
-/// The mark that must replace the one that was found, if any.
+/// The mark to write, or None if the root needs no new one. Fails if the root belongs to another owner.
 async fn next_mark(access: &Access, etcd: &Etcd, found: Option<&KeyValue>) -> Result<Option<Owner>, Error> {
     let own = access.tenant.owner();
     let above = if found.is_none() { mark_above(access, etcd).await? } else { None };
     let nearest = found.or(above.as_ref());
-    if let Some(owner) = nearest.and_then(|mark| agreed(access, mark)) {
-        // A mark gets the parts that were unknown when it was written.
+    if let Some(owner) = nearest.and_then(|mark| own_mark(access, mark)) {
+        // Complete the tenant's mark with the parts that were unknown when it was written.
         let is_incomplete = found.is_some_and(|mark| Owner::parse(&mark.value).as_ref() != Some(&owner));
         return Ok(is_incomplete.then_some(owner));
     }
-    if is_at_home(access, etcd).await {
+    if is_own_etcd(access, etcd).await {
         return Ok(Some(own));
     }
     let stranger = match found {
         Some(mark) => Some(own.describe(&mark.value)),
-        None => user(access, etcd, above.as_ref()).await?,
+        None => describe_stranger(access, etcd, above.as_ref()).await?,
     };
     match stranger {
         Some(whose) => Err(Error::Foreign { root: access.root.clone(), whose, own: own.to_string() }),
@@ -70,8 +70,8 @@ async fn next_mark(access: &Access, etcd: &Etcd, found: Option<&KeyValue>) -> Re
     }
 }
 
-/// The owner, if a mark is the tenant's.
-fn agreed(access: &Access, mark: &KeyValue) -> Option<Owner> {
+/// The owner in a mark, completed by the tenant's names. None if the mark is not the tenant's.
+fn own_mark(access: &Access, mark: &KeyValue) -> Option<Owner> {
     Owner::parse(&mark.value)?.merged(&access.tenant.owner())
 }
 
@@ -88,8 +88,8 @@ async fn mark_above(access: &Access, etcd: &Etcd) -> Result<Option<KeyValue>, Er
     Ok(None)
 }
 
-/// True if the etcd was created for the tenant. Nobody can take a root away from it by being faster there.
-pub async fn is_at_home(access: &Access, etcd: &Etcd) -> bool {
+/// True if the etcd was created for the tenant. There, the tenant owns every root, even if another has marked it first.
+pub async fn is_own_etcd(access: &Access, etcd: &Etcd) -> bool {
     let tenant = &access.tenant;
     if tenant.is_standalone || !tenant.has_address(&access.address) {
         return false;
@@ -99,8 +99,12 @@ pub async fn is_at_home(access: &Access, etcd: &Etcd) -> bool {
 }
 
 /// Describes the stranger who uses a root that has no mark itself, if there is one.
-async fn user(access: &Access, etcd: &Etcd, above: Option<&KeyValue>) -> Result<Option<String>, Error> {
-    let keys = below(access, etcd).await?;
+async fn describe_stranger(
+    access: &Access,
+    etcd: &Etcd,
+    above: Option<&KeyValue>,
+) -> Result<Option<String>, Error> {
+    let keys = keys_below(access, etcd).await?;
     if let Some(pooler) = first_pooler(access, &keys).await? {
         let is_own = match access.tenant.host(&pooler.hostname) {
             Host::Own(_) => true,
@@ -110,13 +114,13 @@ async fn user(access: &Access, etcd: &Etcd, above: Option<&KeyValue>) -> Result<
         return Ok((!is_own).then(|| "another cluster, whose pods are registered there".to_owned()));
     }
     let file = mark_key("");
-    let foreign = above.or_else(|| named(&keys, &file).find(|mark| agreed(access, mark).is_none()));
+    let foreign = above.or_else(|| ending_in(&keys, &file).find(|mark| own_mark(access, mark).is_none()));
     Ok(foreign.map(|mark| access.tenant.owner().describe(&mark.value)))
 }
 
 /// The pooler that decides who owns a root without a mark: the oldest one in the oldest cell that has any.
 async fn first_pooler(access: &Access, keys: &[KeyValue]) -> Result<Option<MultiPooler>, Error> {
-    // If this is the root of a cell, poolers that were shut down remain from a cluster that is gone.
+    // The root may be that of a cell. Poolers that were shut down do not count there, because their cluster may be gone.
     if let Some(pooler) = oldest(keys, &access.root).filter(|pooler| pooler.r#type() != PoolerType::Drained) {
         return Ok(Some(pooler));
     }
@@ -130,7 +134,7 @@ async fn first_pooler(access: &Access, keys: &[KeyValue]) -> Result<Option<Multi
         let first = if here.is_some() || is_listed {
             here.map(Ok)
         } else {
-            let keys = async { below(&cell, &cell.etcd()?).await }.await;
+            let keys = async { keys_below(&cell, &cell.etcd()?).await }.await;
             keys.map(|keys| oldest(&keys, &cell.root)).transpose()
         };
         match first {
@@ -142,7 +146,7 @@ async fn first_pooler(access: &Access, keys: &[KeyValue]) -> Result<Option<Multi
     unseen
 }
 
-/// The pooler that has registered first in the root of a cell. Those that were shut down come last.
+/// The pooler that has registered first in the root of a cell. Poolers that were shut down come last.
 fn oldest(keys: &[KeyValue], root: &str) -> Option<MultiPooler> {
     let poolers = records::<MultiPooler>(keys, &format!("{root}/poolers/"), "/Pooler").into_iter();
     let first = poolers.min_by_key(|(created, pooler)| (pooler.r#type() == PoolerType::Drained, *created));
@@ -151,14 +155,14 @@ fn oldest(keys: &[KeyValue], root: &str) -> Option<MultiPooler> {
 
 /// The readable records of one kind, with the revisions at which they were created.
 fn records<M: Message + Default>(keys: &[KeyValue], directory: &str, file: &str) -> Vec<(i64, M)> {
-    let found = named(keys, file).filter(|found| found.key.starts_with(directory.as_bytes()));
+    let found = ending_in(keys, file).filter(|found| found.key.starts_with(directory.as_bytes()));
     found.filter_map(|found| Some((found.create_revision, M::decode(found.value.as_slice()).ok()?))).collect()
 }
 
-fn named<'a>(keys: &'a [KeyValue], file: &'a str) -> impl Iterator<Item = &'a KeyValue> {
+fn ending_in<'a>(keys: &'a [KeyValue], file: &'a str) -> impl Iterator<Item = &'a KeyValue> {
     keys.iter().filter(|found| found.key.ends_with(file.as_bytes()))
 }
 
-async fn below(access: &Access, etcd: &Etcd) -> Result<Vec<KeyValue>, Error> {
+async fn keys_below(access: &Access, etcd: &Etcd) -> Result<Vec<KeyValue>, Error> {
     etcd.list(&format!("{}/", access.root)).await
 }

@@ -22,7 +22,7 @@ impl Servers for Client {
         if !topology.is_online {
             return Truth::Unknown;
         }
-        // The key need not exist. Like every read of the components, this needs a quorum.
+        // The key need not exist. The read needs a quorum, like those of the components.
         let answer = async { topology.etcd()?.get(&topology.root).await };
         answer.await.inspect_err(|error| tracing::debug!(%error, "the topology")).is_ok().into()
     }
@@ -36,7 +36,7 @@ impl Access {
     /// Changes the members of an etcd.
     pub async fn change_members(&self, change: &MemberChange) -> Result<(), Error> {
         let etcd = self.etcd()?;
-        // The name of the Service may be an alias.
+        // The name of the Service may be an alias of another cluster's etcd.
         if etcd.state().await?.members.iter().any(|member| self.tenant.has_member(member) == Some(false)) {
             let (what, why) = (self.address.clone(), "it leads to the etcd of another cluster".to_owned());
             return Err(Error::Invalid { what, why });

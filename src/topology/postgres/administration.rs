@@ -1,4 +1,4 @@
-//! Reads and repairs what the administration of PostgreSQL can break: stored settings, and the tables of the consensus.
+//! Inspects and repairs the state that an administrator can break: stored settings, and the tables of the consensus.
 
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
@@ -16,7 +16,7 @@ use crate::topology::consensus::term::require_standbys;
 use crate::topology::registered::Pooler;
 use crate::topology::{Access, Error, sql};
 
-/// The number and the primary of the stored rule, and whether the operator has hidden its table.
+/// Query for the stored rule: its term, subterm and primary, and whether the operator has hidden its table from dumps.
 const RULE: &str = "select (select pg_catalog.json_build_array(coordinator_term, leader_subterm, coalesce(leader_id, ''), \
     exists (select from pg_catalog.pg_depend where objid = it.tableoid and deptype = 'e')) from multigres.current_rule it limit 1)";
 
@@ -38,21 +38,21 @@ pub struct Inspection {
     pub stored: StringMap,
     kept_standbys: String,
     includes_kept: bool,
-    /// False if it was started without `archive_mode`.
+    /// False if PostgreSQL was started without `archive_mode`.
     pub is_archiving: bool,
-    /// True unless it recovers.
+    /// True unless PostgreSQL is in recovery.
     pub is_primary: bool,
-    /// True if its replay is paused.
+    /// True if the replay of WAL is paused.
     pub is_paused: bool,
-    /// False if its database allows no new connections.
+    /// False if the main database allows no new connections.
     pub is_open: bool,
-    /// The digest of its parameters and rules, if it can reload them.
+    /// The digest of the loaded parameters and `pg_hba` rules. None if the instance cannot reload them.
     pub configuration: Option<String>,
-    /// The bytes of WAL that it has written or replayed.
+    /// The WAL position in bytes: written on a primary, replayed on a standby.
     pub position: i64,
     /// Names of its logical slots.
     pub logical_slots: Vec<String>,
-    /// Those with the option `failover` that can be used. On a standby, only finished copies count.
+    /// The usable slots with the option `failover`. On a standby, only finished copies count.
     pub failover_slots: Vec<String>,
     /// The unused slots that a standby has from its time as the primary.
     pub left_slots: Vec<String>,
@@ -63,7 +63,7 @@ pub struct Inspection {
 }
 
 impl Inspection {
-    /// True if it lacks the rule, or is a primary with that of a dump. `known` is the rule that it was seen with before.
+    /// True if the stored rule is missing, older than the `known` one, or restored from the dump of another shard.
     pub fn lacks_rule<'p>(
         &self,
         known: Option<(i64, i64)>,
@@ -87,12 +87,12 @@ impl Inspection {
 }
 
 impl Access {
-    /// A pooler that is asked with its own role, if it has one.
+    /// Finds a pooler. Queries to it use the poolers' own PostgreSQL role, if the shard has one.
     pub(super) async fn pooler_of(&self, shard: &MultiShardSpec, id: &PoolerId) -> Result<Pooler, Error> {
         Ok(self.pooler(id).await?.with_own_role(shard.pods.has(Feature::PoolerRole)))
     }
 
-    /// Inspects an instance. None if it does not answer.
+    /// Inspects an instance. Returns None if it does not answer.
     pub async fn inspect(&self, shard: &MultiShardSpec, id: &PoolerId) -> Option<Finding> {
         let pooler = self.pooler_of(shard, id).await.ok()?;
         let answer = match sql::ask(&pooler, include_str!("inspection.sql")).await {
@@ -123,7 +123,7 @@ impl Access {
         Ok(())
     }
 
-    /// Makes the synchronous standbys of a primary its default, which `ALTER SYSTEM` cannot remove.
+    /// Saves a primary's synchronous standbys in a configuration file, so that they survive `ALTER SYSTEM RESET`.
     pub async fn keep_standbys(&self, id: &PoolerId) -> Result<(), Error> {
         let script = concat!(
             include_str!("../../pod/live/lib.sh"),
@@ -143,7 +143,7 @@ impl Access {
         sql::ask(&self.pooler_of(shard, id).await?, &statement).await.map(drop)
     }
 
-    /// Allows connections to the main database again. Its pooler still has some.
+    /// Allows connections to the main database again. The statement uses one of the pooler's open connections.
     pub async fn open_database(&self, shard: &MultiShardSpec, id: &PoolerId) -> Result<(), Error> {
         let statement =
             format!("alter database {} allow_connections true", escape_identifier(&shard.database));
@@ -162,7 +162,7 @@ impl Access {
             Err(why) => return Ok(Err(why)),
         };
         if !policy.is_single() {
-            // The pooler may have taken them from the rule of a dump.
+            // The pooler may have taken its synchronous standbys from the rule in a restored dump.
             require_standbys(CohortLeader { pooler: primary, rule: &rule }, policy).await?;
         }
         let number = rule.rule_number.unwrap_or_default();

@@ -18,7 +18,7 @@ select pg_catalog.json_build_object(
   'failover_slots', array(select slot_name from pg_catalog.pg_replication_slots slot where not temporary
     and pg_catalog.to_jsonb(slot) @> '{"failover": true, "invalidation_reason": null}'
     and (pg_catalog.to_jsonb(slot) @> '{"synced": true}' or not pg_catalog.pg_is_in_recovery()) order by 1 limit 100),
-  -- `pg_ctl.sh` leaves this file. `slots.sh` drops what belongs to the failover of slots.
+  -- `pg_ctl.sh` writes the file `of-primary`. Slots of `slotFailover` are left out, because `slots.sh` drops them.
   'left_slots', array(select slot_name from pg_catalog.pg_replication_slots slot where pg_catalog.pg_is_in_recovery() and not active
     and not (pg_catalog.current_setting('synchronized_standby_slots', true) is not distinct from 'multigres_pause'
       and (slot_name ~ '^multigres_' or pg_catalog.to_jsonb(slot) @> '{"failover": true}'))

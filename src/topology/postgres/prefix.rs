@@ -1,4 +1,4 @@
-//! Lets the primary of a shard check and write the mark of its backups.
+//! Lets the primary of a shard check and write the mark that names the owner of its prefix in a bucket.
 //!
 //! The operator itself does not connect to buckets. PostgreSQL has the program, the identity and the network with which
 //! it archives its WAL there, so no further pod is needed, and none restarts.
@@ -10,7 +10,7 @@ use crate::topology::{Error, Owner, sql};
 /// File with the output of the script, and its exit code in the last line.
 const RESULT: &str = "/data/bucket-mark";
 
-/// Marks the prefix of a shard, unless it has a foreign mark other than the `former` one. In that case, returns what to do.
+/// Marks the prefix of a shard, and may replace the `former` mark. If another owner has it, returns advice for the user.
 pub async fn mark(primary: &Pooler, owner: &Owner, former: Option<&str>) -> Result<Option<String>, Error> {
     verdict(&sql::shell(primary, &bucket_mark::for_primary(owner, former), RESULT).await?)
 }

@@ -5,8 +5,8 @@ use crate::topology::proto::multigres::{RuleNumber, ShardRule};
 
 /// The primary and its rule, or the reason why none is certain.
 ///
-/// Poolers remember the highest rule that they have read. If that is not the primary's, as after a restart or the restore of
-/// a dump, the new one gets a higher number. All voters must then follow the primary, so that none has commits that it lacks.
+/// Poolers remember the highest rule that they have read. If it is not the primary's, as after a restart or the restore of
+/// a dump, a new rule gets a higher number. All voters must then follow the primary, so that none has commits that it lacks.
 pub fn lost_rule(
     poolers: &[ObservedPooler],
     voters: usize,
@@ -26,7 +26,7 @@ pub fn lost_rule(
     }
     let follows = |one: &&ObservedPooler| {
         one.id() == primary.id()
-            || (!one.record.is_reader() && one.streams() && one.source() == primary.record.hostname)
+            || (!one.record.is_reader() && one.streams() && one.followed_host() == primary.record.hostname)
     };
     let cohort_members: Vec<_> = poolers.iter().filter(follows).map(ObservedPooler::id).collect();
     if cohort_members.len() < voters {

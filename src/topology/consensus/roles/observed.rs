@@ -17,15 +17,15 @@ pub struct ObservedPooler {
     pub answer: Option<StatusResponse>,
     /// The reason for which PostgreSQL opens no session.
     pub login_failure: Option<LoginFailure>,
-    /// True if it gave no answer because it waits for its own lock.
+    /// True if the pooler gave no answer because it waits for its own lock.
     pub is_locked_up: bool,
-    /// True if it gave no answer because it accepts no connection.
+    /// True if the pooler gave no answer because it accepts no connection.
     pub is_unreachable: bool,
-    /// True if it answers only to the names of a later version.
+    /// True if the pooler knows only the method names of a later version of Multigres.
     pub is_of_other_version: bool,
-    /// True if it is known to have no stream with recent messages from a primary, and none to a synchronous standby.
+    /// True if the instance is known to have no recent message from a primary, and no synchronous standby.
     pub is_quiet: bool,
-    /// True if it is a primary of which the gateways know nothing.
+    /// True if the instance is a primary of which the gateways know nothing.
     pub is_unannounced: bool,
 }
 
@@ -47,15 +47,15 @@ impl ObservedPooler {
         }
     }
 
-    /// True if it runs as a standby and has a primary, but does not stream.
+    /// True if the instance runs as a standby and has a primary, but does not stream.
     pub fn fails_to_stream(&self) -> bool {
-        !self.source().is_empty() && !self.streams()
+        !self.followed_host().is_empty() && !self.streams()
     }
 
-    /// True if its pooler may refuse queries once it is recruited, because it is a primary, or has followed nobody since.
+    /// True if the pooler may refuse queries once it is recruited: it is a primary, or was one and has followed nobody since.
     pub fn is_demoted_by_vote(&self) -> bool {
         let has_led = self.claims_to_lead() || self.record.serving_status() != PoolerServingStatus::Serving;
-        self.is_promoted() || (has_led && self.source().is_empty())
+        self.is_promoted() || (has_led && self.followed_host().is_empty())
     }
 
     /// The registration.
@@ -71,7 +71,7 @@ impl ObservedPooler {
         self.answer.as_ref()?.status.as_ref()
     }
 
-    /// The newest rule that it knows.
+    /// The newest rule that the pooler knows.
     pub fn rule(&self) -> Option<&ShardRule> {
         self.answer.as_ref()?.consensus_status.as_ref()?.current_position.as_ref()?.rule.as_ref()
     }
@@ -83,7 +83,7 @@ impl ObservedPooler {
             || self.status().is_some_and(|status| status.is_initialized)
     }
 
-    /// True if it names itself as the primary, which may be outdated.
+    /// True if the pooler names itself as the primary, which may be outdated.
     pub(super) fn claims_to_lead(&self) -> bool {
         self.rule().is_some_and(|rule| rule.leader_id.is_some() && rule.leader_id == self.record.id)
     }
@@ -94,19 +94,19 @@ impl ObservedPooler {
             && self.record.serving_status() == PoolerServingStatus::Serving
     }
 
-    /// True if its PostgreSQL accepts writes. The pooler may refuse them nevertheless.
+    /// True if PostgreSQL accepts writes. The pooler may refuse them nevertheless.
     pub fn is_promoted(&self) -> bool {
         self.status().is_some_and(|status| {
             status.postgres_ready && status.postgres_status() == PostgresStatus::Primary
         })
     }
 
-    /// True if it is registered as a primary, and statements of the gateways may still wait in it.
+    /// True if the pooler is registered as a primary, and statements of the gateways may still wait in it.
     pub(super) fn may_have_writers(&self) -> bool {
         self.record.r#type() == PoolerType::Primary && (self.is_promoted() || self.is_locked_up)
     }
 
-    /// True if its promotion has ended before its rule was written, or has not got that far yet. It stays registered as a
+    /// True if the instance was promoted, but the rule that names it has not been written. Its pooler stays registered as a
     /// primary even after it was recruited again.
     fn is_half_promoted(&self) -> bool {
         (self.is_promoted() || self.record.r#type() == PoolerType::Primary)
@@ -122,13 +122,13 @@ impl ObservedPooler {
         }
     }
 
-    /// True if it streams from its primary.
+    /// True if the instance streams from its primary.
     pub fn streams(&self) -> bool {
         let replication = self.status().and_then(|status| status.replication_status.as_ref());
         replication.is_some_and(|replication| replication.wal_receiver_status == "streaming")
     }
 
-    /// True if it replays no WAL, although it may receive and acknowledge it.
+    /// True if the replay of WAL is paused. The standby may still receive and acknowledge WAL.
     pub(super) fn is_paused(&self) -> bool {
         let replication = self.status().and_then(|status| status.replication_status.as_ref());
         replication.is_some_and(|replication| replication.is_wal_replay_paused)
@@ -140,35 +140,35 @@ impl ObservedPooler {
         replication.map_or("", |replication| &replication.last_replay_lsn)
     }
 
-    /// The end of its WAL.
+    /// The end of the instance's WAL.
     pub fn position(&self) -> Option<Position> {
         self.answer.as_ref()?.consensus_status.as_ref()?.position()
     }
 
-    /// True if it is known to have too much of a primary's WAL left to replay for a handover.
+    /// True if the standby is known to have too much of a primary's WAL left to replay for a handover.
     pub fn is_behind(&self, primary: &Self) -> bool {
         self.lag(primary) > MAX_LAG
     }
 
-    /// The bytes of a primary's WAL that it is known to have left to replay.
+    /// The bytes of a primary's WAL that the standby is known to have left to replay.
     pub fn lag(&self, primary: &Self) -> u64 {
         let positions = primary.position().zip(lsn(self.replayed()));
         positions.map_or(0, |(written, replayed)| written.lsn.saturating_sub(replayed))
     }
 
-    /// The host that it is configured to follow. Empty if there is none.
-    pub(super) fn source(&self) -> &str {
+    /// The host that the standby is configured to follow. Empty if there is none.
+    pub(super) fn followed_host(&self) -> &str {
         let replication = self.status().and_then(|status| status.replication_status.as_ref());
         replication
             .and_then(|replication| replication.primary_conn_info.as_ref())
             .map_or("", |primary| &primary.host)
     }
 
-    /// True if it follows another instance than the primary, and no orchestrator notices. A former primary passes WAL
+    /// True if the standby does not follow the primary, and no orchestrator notices. A former primary passes WAL
     /// on, but no acknowledgments.
     pub fn is_astray(&self, primary: &Self) -> bool {
-        let is_unnoticed = self.record.is_reader() || !self.source().is_empty();
-        is_unnoticed && self.rule().is_some() && self.source() != primary.record.hostname
+        let is_unnoticed = self.record.is_reader() || !self.followed_host().is_empty();
+        is_unnoticed && self.rule().is_some() && self.followed_host() != primary.record.hostname
     }
 
     /// The term of the newest rule that PostgreSQL has written.
@@ -176,14 +176,14 @@ impl ObservedPooler {
         self.rule()?.rule_number.map(term)
     }
 
-    /// The lowest term that it still accepts, as it has promised to an orchestrator.
+    /// The lowest term that the pooler still accepts, as it has promised to an orchestrator.
     pub fn promised(&self) -> Option<i64> {
         let promise = self.answer.as_ref()?.consensus_status.as_ref()?.term_revocation.as_ref()?;
         Some(promise.revoked_below_term)
     }
 
-    /// True if it has been part of the consensus with its current data. A reader is never asked for a promise.
-    pub(super) fn is_member(&self) -> bool {
+    /// True if the instance has been part of the consensus with its current data. A reader is never asked for a promise.
+    pub(super) fn has_taken_part(&self) -> bool {
         (self.record.is_reader() || self.promised().is_some_and(|term| term > 0))
             && self.status().is_some_and(|status| status.is_initialized && !status.is_being_filled())
     }
@@ -196,11 +196,11 @@ impl ObservedPooler {
         });
         self.promised().is_some_and(|term| term > leader_term)
             && !leads
-            && self.source().is_empty()
+            && self.followed_host().is_empty()
             && !self.streams()
     }
 
-    /// True if nothing is known against its PostgreSQL, but facts about it are missing. A busy pooler omits those that
+    /// True if PostgreSQL shows no fault, but facts about it are missing. A busy pooler omits those that
     /// it could not read in time, and a busy PostgreSQL is not reported as ready.
     pub(super) fn is_unsure(&self) -> bool {
         let lacks_facts = |status: &Status| match status.postgres_status() {
@@ -216,7 +216,7 @@ impl ObservedPooler {
             && self.status().is_none_or(lacks_facts)
     }
 
-    /// True if it was shut down, so that it will not answer.
+    /// True if the pooler was shut down, so that it will not answer.
     pub(super) fn has_ended(&self) -> bool {
         self.answer.is_none() && self.record.r#type() == PoolerType::Drained
     }

@@ -15,9 +15,9 @@ pub fn newest_rule(poolers: &[ObservedPooler]) -> Option<&ShardRule> {
     poolers.iter().filter_map(ObservedPooler::rule).max_by_key(|rule| rule.rule_number)
 }
 
-/// A rule whose cohort has the third voter of its shard again, if only that lets it elect.
+/// Returns the rule with the shard's third voter back in its cohort, if no election is possible without that voter.
 ///
-/// Orchestrators remove a voter while its pod restarts. If the primary fails before they have added it, the other standby has
+/// Orchestrators remove a voter while its pod restarts. If the primary fails before they add it again, the other standby has
 /// every acknowledged commit. Any other election needs one of the two standbys too, whichever rule it starts from.
 pub fn with_third_voter(poolers: &[ObservedPooler], rule: &ShardRule) -> ShardRule {
     let is_outside = |observed: &&ObservedPooler| {
@@ -72,7 +72,7 @@ pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<V
         recruited: observed.and_then(ObservedPooler::position),
     };
     let can_elect = can_elect(&ballots.iter().map(voter).collect::<Vec<_>>(), policy)
-        // A vote ends the replay of the archive, and new copies of older revisions may not tell that they are such.
+        // A vote ends the replay of the archive. In older revisions, a voter may be a new copy of a backup without saying so.
         && voters().any(|voter| voter.has_followed() || voter.record.has_own_role)
         && !poolers.iter().any(ObservedPooler::is_being_promoted)
         && !half_promoted(poolers).is_some_and(ObservedPooler::can_vote);
@@ -97,16 +97,16 @@ pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<V
 }
 
 impl ObservedPooler {
-    /// True if its PostgreSQL answers, and its pooler knows the calls of an election.
+    /// True if PostgreSQL answers, and the pooler knows the calls of an election.
     fn can_vote(&self) -> bool {
         let is_standby =
             self.status().is_some_and(|status| status.postgres_ready && status.replication_status.is_some());
         (is_standby || self.is_promoted()) && self.position().is_some() && !self.is_of_other_version
     }
 
-    /// False for a fresh copy of a backup.
+    /// True if the instance has ever followed a primary. A new copy of a backup has not.
     fn has_followed(&self) -> bool {
-        self.is_member() || !self.source().is_empty()
+        self.has_taken_part() || !self.followed_host().is_empty()
     }
 
     fn is_being_promoted(&self) -> bool {
