@@ -26,7 +26,7 @@ pub fn reconstruction(
     cohort: &[PoolerId],
     policy: DurabilityPolicy,
 ) -> String {
-    let name = |PoolerId { cell, name }: &PoolerId| escape_literal(&format!("{cell}_{name}"));
+    let name = |id: &PoolerId| escape_literal(&id.full_name());
     let (primary, cohort) = (name(primary), cohort.iter().map(name).collect::<Vec<_>>().join(", "));
     // See `single.sh`.
     let copies = if policy.is_single() { 0 } else { policy.copies() };

@@ -133,6 +133,13 @@ pub struct PoolerId {
     pub name: String,
 }
 
+impl PoolerId {
+    /// The name of the pooler in the tables of the consensus, and its `application_name` in replication.
+    pub fn full_name(&self) -> String {
+        format!("{}_{}", self.cell, self.name)
+    }
+}
+
 /// A fault for which the orchestrators replace no primary, because they consider it healthy (Multigres v0.1.0).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HiddenFault {

@@ -7,6 +7,7 @@ use futures::future::join_all;
 use k8s_openapi::jiff;
 use multigres_crds::v1alpha1::DurabilityPolicy;
 use multigres_planner::logins::{HAS_REPLAYED, STILL_REPLAYING};
+use multigres_planner::roles::PoolerId;
 use multigres_planner::succession::{Position, Voter, lsn};
 use multigres_planner::times::PROMOTION;
 use postgres_protocol::escape::escape_literal;
@@ -213,7 +214,7 @@ async fn replayed_position(standby: &Pooler) -> Option<Position> {
 pub async fn require_standbys(next: CohortLeader<'_>, policy: DurabilityPolicy) -> Result<(), Error> {
     let own = next.pooler.id.clone().unwrap_or_default();
     let members = next.rule.cohort_members.iter().filter(|id| policy.is_met_in(1) || id.cell != own.cell);
-    let names: Vec<_> = members.map(|id| format!("\"{}_{}\"", id.cell, id.name)).collect();
+    let names: Vec<_> = members.map(|id| format!("\"{}\"", PoolerId::from(id.clone()).full_name())).collect();
     let value = escape_literal(&format!("ANY 1 ({})", names.join(", ")));
     sql::ask(next.pooler, &format!("alter system set synchronous_standby_names = {value}")).await?;
     sql::ask(next.pooler, RELOAD).await.map(drop)

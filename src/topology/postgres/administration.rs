@@ -73,8 +73,7 @@ impl Inspection {
             return !self.has_tables;
         }
         self.rule.as_ref().is_none_or(|(term, subterm, leader, is_hidden)| {
-            let is_foreign =
-                !is_hidden && *term > 0 && !poolers.any(|id| *leader == format!("{}_{}", id.cell, id.name));
+            let is_foreign = !is_hidden && *term > 0 && !poolers.any(|id| *leader == id.full_name());
             is_foreign || Some((*term, *subterm)) < known
         })
     }
