@@ -38,6 +38,9 @@ pub struct DatabaseRole {
 }
 
 impl DatabaseRole {
+    /// The names of all attributes that a role can have, in the API and in SQL.
+    pub const ATTRIBUTES: &[&str] = &["createdb", "replication", "bypassrls", "createrole", "superuser"];
+
     /// Its rights to tables, if it has any.
     pub fn rights(&self) -> Option<RoleAccess> {
         (!self.has_no_access).then_some(self.access)
@@ -128,6 +131,7 @@ enum Access {
     None,
 }
 
+// The variants have the order of `DatabaseRole::ATTRIBUTES`.
 /// An attribute of a role.
 #[derive(Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
@@ -141,13 +145,7 @@ enum Attribute {
 
 impl Attribute {
     fn as_str(self) -> &'static str {
-        match self {
-            Self::CreateDb => "createdb",
-            Self::Replication => "replication",
-            Self::BypassRls => "bypassrls",
-            Self::CreateRole => "createrole",
-            Self::Superuser => "superuser",
-        }
+        DatabaseRole::ATTRIBUTES[self as usize]
     }
 }
 

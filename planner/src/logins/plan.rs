@@ -21,8 +21,6 @@ pub const MONITOR: &str = "multigres_monitor";
 const STATISTICS: &str = "pg_monitor";
 /// Beginning of the comment of a role that the operator manages. Only these are ever locked.
 const MANAGED: &str = "managed by multigres-operator";
-/// The attributes that a spec can give.
-const ATTRIBUTES: [&str; 5] = ["createdb", "replication", "bypassrls", "createrole", "superuser"];
 /// Words of the comment: for an owner that acts as itself, and before a role of `memberOf`.
 const ITSELF: &str = "itself";
 const IN: &str = "in ";
@@ -302,7 +300,7 @@ impl RolePlan {
         found: &FoundRole,
     ) {
         let (name, mut words) = (escape_identifier(role), Vec::new());
-        for word in ATTRIBUTES {
+        for &word in DatabaseRole::ATTRIBUTES {
             if wanted.contains(&word) {
                 words.push(word);
                 if !kept.is_some_and(|kept| kept.has(word)) {
