@@ -40,7 +40,7 @@ pub async fn grow(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
 /// Grows or replaces a claim that does not belong to a StatefulSet.
 async fn grow_claim(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), &manifest.namespace);
-    let live = claims.get_opt(&manifest.name).await.map_err(|error| unreachable(manifest, &error))?;
+    let live = claims.get_opt(&manifest.name).await.map_err(|error| unreachable(manifest.key(), &error))?;
     let Some((live, wanted)) = live.zip(manifest.claim()) else { return Ok(false) };
     adapt(cx, manifest, &live, &wanted, None).await
 }
@@ -48,7 +48,7 @@ async fn grow_claim(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> 
 /// Requests a size for a claim. Returns false if it requests that much already.
 pub async fn raise(cx: &Context, namespace: &str, name: &str, size: &Quantity) -> Result<bool, Trouble> {
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), namespace);
-    let live = claims.get_opt(name).await.map_err(|error| unanswered(name, &error))?;
+    let live = claims.get_opt(name).await.map_err(|error| unreachable(format!("volume {name}"), &error))?;
     let Some(live) = live.filter(|live| is_smaller(live, size)) else { return Ok(false) };
     request(&claims, &live, size).await.map(|()| true)
 }
@@ -61,7 +61,8 @@ async fn adapt(
     wanted: &PersistentVolumeClaim,
     pod: Option<&str>,
 ) -> Result<bool, Trouble> {
-    if unbound::delete_if_unfit(cx, live, wanted, pod).await.map_err(|error| unreachable(manifest, &error))? {
+    let is_deleted = unbound::delete_if_unfit(cx, live, wanted, pod).await;
+    if is_deleted.map_err(|error| unreachable(manifest.key(), &error))? {
         return Ok(true);
     }
     let Some(size) = requested(wanted).filter(|size| is_smaller(live, size)) else { return Ok(false) };
@@ -83,7 +84,8 @@ pub async fn catch_up(cx: &Context, manifest: &Manifest) -> Result<(), Trouble> 
                     || object.claim.as_ref().is_some_and(|claim| unbound::may_be_unfit(claim, &template)))
         };
         for (key, _) in cx.objects.of_cluster(&manifest.namespace, cluster, is_behind) {
-            let live = claims.get_opt(&key.name).await.map_err(|error| unreachable(manifest, &error))?;
+            let live =
+                claims.get_opt(&key.name).await.map_err(|error| unreachable(manifest.key(), &error))?;
             if let Some(live) = live {
                 let pod = key.name.strip_prefix(&format!("{}-", template.name_any()));
                 adapt(cx, manifest, &live, &template, pod).await?;
@@ -102,8 +104,8 @@ fn capacity(claim: &Observed) -> Option<&Quantity> {
 /// so that it is recreated. Existing claims keep their class, their access modes and a larger size, like retained ones.
 async fn grow_set(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
     let sets: Api<StatefulSet> = Api::namespaced(cx.client.clone(), &manifest.namespace);
-    let Some(live) = sets.get_opt(&manifest.name).await.map_err(|error| unreachable(manifest, &error))?
-    else {
+    let failed = |error| unreachable(manifest.key(), &error);
+    let Some(live) = sets.get_opt(&manifest.name).await.map_err(failed)? else {
         return Ok(false);
     };
     let changed = changed_templates(manifest, &live);
@@ -112,8 +114,7 @@ async fn grow_set(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
     }
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), &manifest.namespace);
     let selector = selector(manifest);
-    let found = claims.list(&ListParams::default().labels(&selector)).await;
-    let found = found.map_err(|error| unreachable(manifest, &error))?;
+    let found = claims.list(&ListParams::default().labels(&selector)).await.map_err(failed)?;
     for template in &changed {
         let (Some(wanted), prefix) = (requested(template), prefix(manifest, template)) else { continue };
         for claim in
@@ -123,8 +124,7 @@ async fn grow_set(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
         }
     }
     let waits = |message: String| Trouble::passing(Reason::AwaitingVolumeGrowth, message);
-    let detached = detach::detach(&sets, &claims, &selector, &live).await;
-    if !detached.map_err(|error| unreachable(manifest, &error))? {
+    if !detach::detach(&sets, &claims, &selector, &live).await.map_err(failed)? {
         return Err(waits(format!("StatefulSet {} still owns its volume claims", manifest.name)));
     }
     // Orphan the pods: the new StatefulSet adopts them.
@@ -139,7 +139,7 @@ async fn grow_set(cx: &Context, manifest: &Manifest) -> Result<bool, Trouble> {
             Err(waits(format!("StatefulSet {} is being recreated with new claim templates", manifest.name)))
         }
         Err(kube::Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(true),
-        Err(error) => Err(unreachable(manifest, &error)),
+        Err(error) => Err(failed(error)),
     }
 }
 
@@ -308,12 +308,8 @@ async fn request(
             Reason::VolumeNotExpandable,
             format!("volume {name} cannot grow to {}: {}", storage.0, status.message),
         )),
-        Err(error) => Err(unanswered(&name, &error)),
+        Err(error) => Err(unreachable(format!("volume {name}"), &error)),
     }
-}
-
-fn unanswered(claim: &str, error: &kube::Error) -> Trouble {
-    Trouble::passing(Reason::ApiServerUnreachable, format!("volume {claim}: {}", api_error::message(error)))
 }
 
 /// The size that a claim requests.
@@ -332,11 +328,8 @@ fn selector(manifest: &Manifest) -> String {
     manifest.match_labels().map(equal).collect::<Vec<_>>().join(",")
 }
 
-fn unreachable(manifest: &Manifest, error: &kube::Error) -> Trouble {
-    Trouble::passing(
-        Reason::ApiServerUnreachable,
-        format!("{}: {}", manifest.key(), api_error::message(error)),
-    )
+fn unreachable(object: impl std::fmt::Display, error: &kube::Error) -> Trouble {
+    Trouble::passing(Reason::ApiServerUnreachable, format!("{object}: {}", api_error::message(error)))
 }
 
 #[cfg(test)]
