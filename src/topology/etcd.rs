@@ -92,7 +92,7 @@ impl Etcd {
         let status: StatusResponse = self.call("/etcdserverpb.Maintenance/Status", StatusRequest {}).await?;
         Ok(EtcdState {
             members: list.members.into_iter().map(EtcdMember::from).collect(),
-            out_of_space: status.is_out_of_space(),
+            out_of_space: status.errors.iter().any(|error| error.contains("NOSPACE")),
         })
     }
 

@@ -13,7 +13,6 @@ use multigres_crds::v1alpha1::{DurabilityPolicy, Truth};
 use multigres_planner::roles::{PoolerId, PoolerState, Role, Roles};
 
 pub use self::lost_rule::lost_rule;
-use self::observed::term;
 pub use self::observed::{ObservedPooler, half_promoted};
 pub use self::vacancy::{OPERATOR, ballots, newest_rule, vacancy, with_third_voter};
 use super::cohort::CohortLeader;
@@ -125,13 +124,13 @@ pub fn leader(poolers: &[ObservedPooler]) -> Option<&ObservedPooler> {
     let candidates = poolers.iter().filter(|observed| observed.claims_to_lead());
     let leader = candidates.max_by_key(|observed| number(observed))?;
     // The subterm may be older: a standby that was asked later may know a later change under the same primary.
-    (number(leader).map(term) == Some(term(newest))).then_some(leader)
+    (leader.term() == Some(newest.coordinator_term)).then_some(leader)
 }
 
 /// See [`Roles::lost_primary`].
 fn lost_primary(poolers: &[ObservedPooler]) -> Option<(String, i64)> {
     let newest = newest_rule(poolers)?;
-    let term = term(newest.rule_number?);
+    let term = newest.rule_number?.coordinator_term;
     let lost = poolers.iter().find(|one| one.is_unreachable && one.record.id == newest.leader_id)?;
     poolers.iter().all(|one| one.promised() <= Some(term)).then(|| (lost.record.pod().to_owned(), term))
 }

@@ -2,7 +2,7 @@
 
 use multigres_planner::etcd::EtcdMember;
 
-use crate::topology::proto::etcd::{Member, StatusResponse};
+use crate::topology::proto::etcd::Member;
 
 /// Members and alarms of an etcd.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,12 +22,5 @@ impl From<Member> for EtcdMember {
             started: !member.client_urls.is_empty(),
             learner: member.is_learner,
         }
-    }
-}
-
-impl StatusResponse {
-    /// True if the errors contain an alarm about missing space.
-    pub fn is_out_of_space(&self) -> bool {
-        self.errors.iter().any(|error| error.contains("NOSPACE"))
     }
 }

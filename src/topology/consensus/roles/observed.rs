@@ -5,7 +5,8 @@ use multigres_planner::succession::{MAX_LAG, Position, lsn};
 
 use crate::topology::poolers::LoginFailure;
 use crate::topology::proto::multigres::{
-    Id, PoolerServingStatus, PoolerType, PostgresStatus, RuleNumber, ShardRule, Status, StatusResponse,
+    Id, PoolerServingStatus, PoolerType, PostgresStatus, ShardRule, StandbyReplicationStatus, Status,
+    StatusResponse,
 };
 use crate::topology::registered::Pooler;
 
@@ -71,6 +72,10 @@ impl ObservedPooler {
         self.answer.as_ref()?.status.as_ref()
     }
 
+    fn replication(&self) -> Option<&StandbyReplicationStatus> {
+        self.status()?.replication_status.as_ref()
+    }
+
     /// The newest rule that the pooler knows.
     pub fn rule(&self) -> Option<&ShardRule> {
         self.answer.as_ref()?.consensus_status.as_ref()?.current_position.as_ref()?.rule.as_ref()
@@ -124,20 +129,17 @@ impl ObservedPooler {
 
     /// True if the instance streams from its primary.
     pub fn streams(&self) -> bool {
-        let replication = self.status().and_then(|status| status.replication_status.as_ref());
-        replication.is_some_and(|replication| replication.wal_receiver_status == "streaming")
+        self.replication().is_some_and(|replication| replication.wal_receiver_status == "streaming")
     }
 
     /// True if the replay of WAL is paused. The standby may still receive and acknowledge WAL.
     pub(super) fn is_paused(&self) -> bool {
-        let replication = self.status().and_then(|status| status.replication_status.as_ref());
-        replication.is_some_and(|replication| replication.is_wal_replay_paused)
+        self.replication().is_some_and(|replication| replication.is_wal_replay_paused)
     }
 
     /// Position up to which a standby has replayed WAL. Empty if unknown.
     pub fn replayed(&self) -> &str {
-        let replication = self.status().and_then(|status| status.replication_status.as_ref());
-        replication.map_or("", |replication| &replication.last_replay_lsn)
+        self.replication().map_or("", |replication| &replication.last_replay_lsn)
     }
 
     /// The end of the instance's WAL.
@@ -158,10 +160,7 @@ impl ObservedPooler {
 
     /// The host that the standby is configured to follow. Empty if there is none.
     pub(super) fn followed_host(&self) -> &str {
-        let replication = self.status().and_then(|status| status.replication_status.as_ref());
-        replication
-            .and_then(|replication| replication.primary_conn_info.as_ref())
-            .map_or("", |primary| &primary.host)
+        self.replication().and_then(|it| it.primary_conn_info.as_ref()).map_or("", |primary| &primary.host)
     }
 
     /// True if the standby does not follow the primary, and no orchestrator notices. A former primary passes WAL
@@ -173,7 +172,7 @@ impl ObservedPooler {
 
     /// The term of the newest rule that PostgreSQL has written.
     pub(super) fn term(&self) -> Option<i64> {
-        self.rule()?.rule_number.map(term)
+        Some(self.rule()?.rule_number?.coordinator_term)
     }
 
     /// The lowest term that the pooler still accepts, as it has promised to an orchestrator.
@@ -233,8 +232,4 @@ pub fn half_promoted(poolers: &[ObservedPooler]) -> Option<&ObservedPooler> {
             other.term() > one.term() || (other.is_half_promoted() && other.promised() >= one.promised())
         })
     })
-}
-
-pub(super) fn term(number: RuleNumber) -> i64 {
-    number.coordinator_term
 }
