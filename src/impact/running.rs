@@ -17,6 +17,9 @@ use multigres_webhooks::knowledge::lookup::{Known, Lookup};
 use super::changes::Changes;
 use super::{ImpactCalculator, Line, safeguards, slots, typed};
 
+/// The consequences of some changes, and the lines about the logical slots that they lose.
+type Outcome = (BTreeSet<Line>, BTreeSet<String>);
+
 /// The plan of an update. Most updates follow from the two specs, and read no cache.
 pub fn plan(
     calculator: &ImpactCalculator,
@@ -37,12 +40,12 @@ pub fn plan(
     let is_incomplete = ways.is_none()
         && (starts || adopts || (may_be_held && (raises || old.spec.changes != new.spec.changes)));
 
-    let mut added = if stands_still && ways.is_some() {
-        BTreeSet::new()
+    let (mut added, mut lost_slots) = if stands_still && ways.is_some() {
+        Outcome::default()
     } else {
-        calculator.all(Changes::between(old, new), old, new)
+        outcome(calculator, Changes::between(old, new), old, new)
     };
-    let [earlier, mut whole] = ways.unwrap_or_default();
+    let [(earlier, earlier_slots), (mut whole, all_slots)] = ways.unwrap_or_default();
     // If the specs and the cache disagree about volumes, they are not promised to stay.
     let deletions = whole.iter().chain(&added).filter_map(Line::deleted);
     let losses: HashSet<String> = deletions.map(|volumes| volumes.part.clone()).collect();
@@ -72,7 +75,9 @@ pub fn plan(
     let needs_window =
         told.iter().any(|Line { kind, .. }| kind.severity() >= Severity::Disruptive && !kind.is_immediate());
     let mut lines = readable(told.into_iter().map(typed));
-    lines.extend(slots::lost(old, new, &calculator.environment));
+    lost_slots
+        .extend(all_slots.into_iter().filter(|it| starts || needs_window || !earlier_slots.contains(it)));
+    lines.extend(lost_slots);
     if new.spec.paused == Some(true) && !lines.is_empty() {
         lines.insert(0, "paused: no change takes effect until the cluster is unpaused".to_owned());
     }
@@ -84,6 +89,16 @@ pub fn plan(
         deletes_volumes,
         is_incomplete,
     }
+}
+
+fn outcome(
+    calculator: &ImpactCalculator,
+    changes: Changes,
+    old: &MultigresCluster,
+    new: &MultigresCluster,
+) -> Outcome {
+    let lost_slots = slots::lost(&changes, old, new, &calculator.environment);
+    (calculator.all(changes, old, new), lost_slots)
 }
 
 /// True if the awaited window is open or about to open, so that the children may change at any moment.
@@ -131,7 +146,7 @@ fn from_running(
     old: &MultigresCluster,
     new: &MultigresCluster,
     lookup: &dyn Lookup,
-) -> Option<[BTreeSet<Line>; 2]> {
+) -> Option<[Outcome; 2]> {
     let Known::Yes(mut running) = lookup.controlled_children(old) else { return None };
     let [before, after] = [old, new].map(resolve::children);
     if let Known::Yes(all) = lookup.children(&old.namespace().unwrap_or_default(), &old.name_any()) {
@@ -139,8 +154,8 @@ fn from_running(
     }
     // The cache may lack a child that was just created.
     adopt(&mut running, &before, &before);
-    let earlier = calculator.all(Changes::of_children(running.clone(), before), old, old);
-    Some([earlier, calculator.all(Changes::of_children(running, after), old, new)])
+    let earlier = outcome(calculator, Changes::of_children(running.clone(), before), old, old);
+    Some([earlier, outcome(calculator, Changes::of_children(running, after), old, new)])
 }
 
 /// Adds the wanted children that are missing, as they are among the `others`, unless they have a controller there.

@@ -1,5 +1,7 @@
 //! Names the logical slots that an update loses, because it moves their primary.
 
+use std::collections::BTreeSet;
+
 use multigres_crds::resolve::Children;
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster};
 use multigres_webhooks::report::{quote, shorten};
@@ -16,26 +18,25 @@ pub fn lost_slots(slots: &[String], following: &[String]) -> Option<String> {
     Some(format!("logical slots will not follow the primary: {}", shorten(&names, 200)))
 }
 
-/// One line for each database that has logical slots, and whose primary may move.
-pub fn lost(old: &MultigresCluster, new: &MultigresCluster, environment: &Environment) -> Vec<String> {
-    let databases = old.status.iter().flat_map(|status| &status.databases);
-    let losses = databases.filter_map(|(name, it)| {
-        let are_kept = new.spec.database(name).is_some_and(|it| it.spec.slot_failover == Some(true));
-        Some((name, lost_slots(&it.logical_slots, if are_kept { &it.following_slots } else { &[] })?))
-    });
-    let losses: Vec<_> = losses.collect();
-    if losses.is_empty() {
-        return Vec::new();
-    }
-    let Changes { before, after, .. } = Changes::between(old, new);
+/// One line for each database that has logical slots, and whose primary these changes may move.
+pub fn lost(
+    Changes { before, after, .. }: &Changes,
+    old: &MultigresCluster,
+    new: &MultigresCluster,
+    environment: &Environment,
+) -> BTreeSet<String> {
     let moves = |old: &MultiShard| {
         let new = after.shards.iter().find(|new| new.metadata.name == old.metadata.name);
         new.is_some_and(|new| may_move_primary(old, new, environment))
     };
-    let is_moved =
-        |database: &String| before.shards.iter().any(|it| it.spec.database == *database && moves(it));
-    let losses = losses.into_iter().filter(|(database, _)| is_moved(database));
-    losses.map(|(database, loss)| format!("database {}: {loss}", quote(database))).collect()
+    let databases = old.status.iter().flat_map(|status| &status.databases);
+    let losses = databases.filter_map(|(name, it)| {
+        let are_kept = new.spec.database(name).is_some_and(|it| it.spec.slot_failover == Some(true));
+        let loss = lost_slots(&it.logical_slots, if are_kept { &it.following_slots } else { &[] })?;
+        let is_moved = before.shards.iter().any(|shard| shard.spec.database == *name && moves(shard));
+        is_moved.then(|| format!("database {}: {loss}", quote(name)))
+    });
+    losses.collect()
 }
 
 fn may_move_primary(old: &MultiShard, new: &MultiShard, environment: &Environment) -> bool {

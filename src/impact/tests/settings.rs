@@ -51,3 +51,38 @@ fn slots_with_copies_are_lost_only_if_the_failover_of_slots_ends() {
         assert_eq!(between(old.clone(), new), expected, "{change}");
     }
 }
+
+/// The children of a cluster are still those of this spec.
+struct Running(Value);
+
+impl Lookup for Running {
+    fn controlled_children(&self, _: &MultigresCluster) -> Known<Children> {
+        Known::Yes(resolve::children(&cluster(self.0.clone())))
+    }
+}
+
+#[test]
+fn a_change_that_has_waited_names_its_slots_when_it_starts() {
+    let mut running: Value = serde_saphyr::from_str(SAMPLE).unwrap();
+    running["spec"]["workloadRevision"] = json!(8);
+    running["status"] = json!({"databases": {"users_db": {"logicalSlots": ["cdc", "other"]}}});
+    let with = |paused: bool, parameters: Value| {
+        let mut cluster = running.clone();
+        cluster["spec"]["paused"] = json!(paused);
+        let change = json!({"postgresql": {"parameters": parameters}});
+        json_patch::merge(&mut cluster["spec"]["databases"]["templates"][0]["spec"], &change);
+        cluster
+    };
+    let (restart, waiting) = (json!({"app.key": "a"}), with(true, json!({"app.key": "a"})));
+    let mut protected = waiting.clone();
+    protected["spec"]["deletionProtection"] = json!(true);
+    for (what, new, is_named) in [
+        ("it starts", with(false, restart), true),
+        ("another restart takes its place", with(true, json!({"app.key": "b"})), true),
+        ("an unrelated field changes", protected, false),
+        ("it is taken back", with(false, json!({})), false),
+    ] {
+        let lines = knowing(&Running(running.clone()), waiting.clone(), new);
+        assert_eq!(lines.iter().any(|line| line == LOSS), is_named, "{what}: {lines:?}");
+    }
+}
