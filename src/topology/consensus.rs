@@ -194,11 +194,10 @@ impl Access {
         let poolers = observe_poolers(self, shard).await?;
         let leader = leader_of(&poolers)?;
         let is_target = |observed: &&ObservedPooler| observed.record().id.as_ref() == Some(pooler);
-        let found = poolers.iter().find(is_target).filter(|_| leader.pooler.id.as_ref() != Some(pooler));
-        let found =
-            found.ok_or_else(|| Error::NotRegistered { what: format!("a standby {}", pooler.name) })?;
+        let standby = poolers.iter().find(is_target).filter(|_| leader.pooler.id.as_ref() != Some(pooler));
+        let standby = standby.ok_or(Error::NotRegistered { what: format!("a standby {}", pooler.name) })?;
         tokio::select! {
-            rewound = rewind::rewind(found.record(), leader.pooler) => rewound,
+            rewound = rewind::rewind(standby.record(), leader.pooler) => rewound,
             never = rewind::archive_continually(leader.pooler) => match never {},
         }
     }

@@ -2,7 +2,6 @@
 
 pub mod desired;
 mod lookup;
-pub mod members;
 pub mod merge;
 mod readers;
 mod reconnect;
@@ -16,11 +15,10 @@ use std::time::{Duration, Instant};
 use multigres_crds::address;
 use prost::Message;
 
-use self::members::EtcdState;
 use super::proto::etcd::compare::{CompareResult, CompareTarget, TargetUnion};
 use super::proto::etcd::request_op::Request;
 use super::proto::etcd::{
-    Compare, DeleteRangeRequest, DeleteRangeResponse, KeyValue, MemberAddRequest, MemberAddResponse,
+    Compare, DeleteRangeRequest, DeleteRangeResponse, KeyValue, Member, MemberAddRequest, MemberAddResponse,
     MemberListRequest, MemberListResponse, MemberPromoteRequest, MemberPromoteResponse, MemberRemoveRequest,
     MemberRemoveResponse, PutRequest, RangeRequest, RangeResponse, RequestOp, StatusRequest, StatusResponse,
     TxnRequest, TxnResponse,
@@ -31,6 +29,27 @@ use crate::times::{BOUND, CONNECT_ATTEMPT};
 
 /// Most attempts to connect to an endpoint in one call.
 const CONNECT_ATTEMPTS: u32 = 8;
+
+/// Members and alarms of an etcd.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct EtcdState {
+    /// Its members.
+    pub members: Vec<EtcdMember>,
+    /// True if the database has reached its quota. etcd then refuses every write until the alarm is disarmed.
+    pub out_of_space: bool,
+}
+
+impl From<Member> for EtcdMember {
+    fn from(member: Member) -> Self {
+        Self {
+            id: member.id,
+            peer_urls: member.peer_urls,
+            // A member publishes its client URLs when it first starts.
+            started: !member.client_urls.is_empty(),
+            learner: member.is_learner,
+        }
+    }
+}
 
 /// An etcd with one or more endpoints, for one operation. It connects with the first call.
 #[derive(Debug)]

@@ -73,12 +73,8 @@ pub async fn observe_without(
     }
     let has_own_role = shard.pods.has(Feature::PoolerRole);
     let is_single = shard.durability_policy.is_single();
-    let mut poolers = join_all(
-        registered
-            .into_iter()
-            .map(|pooler| observe_pooler(pooler.with_own_role(has_own_role), lost, is_single)),
-    )
-    .await;
+    let observe = |pooler: Pooler| observe_pooler(pooler.with_own_role(has_own_role), lost, is_single);
+    let mut poolers = join_all(registered.into_iter().map(observe)).await;
     let unannounced = Box::pin(announcement::unannounced(&poolers)).await;
     for observed in &mut poolers {
         observed.is_unannounced = unannounced.as_deref() == Some(observed.record().pod());

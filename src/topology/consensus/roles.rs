@@ -1,7 +1,7 @@
 //! Determines the roles in a shard from the status of its poolers.
 //!
-//! This module does no I/O. Registrations are not enough: a recreated old primary registers as a primary, although there is another
-//! one. The consensus decides, and every pooler knows the part of it that is stored in its PostgreSQL.
+//! This module does no I/O. Registrations are not enough: a recreated old primary registers as a primary, although there is
+//! another one. The consensus decides, and every pooler knows the part of it that is stored in its PostgreSQL.
 
 mod lost_rule;
 mod observed;
@@ -70,7 +70,7 @@ pub fn roles(
         promised: poolers.iter().filter_map(ObservedPooler::promised).max(),
         serving_writes,
         initialized: initialized(poolers, &unseen),
-        members: pooler_states(poolers, leader),
+        members: states(poolers, leader),
         former: poolers.iter().filter(is_former).map(|observed| observed.id().into()).collect(),
         unseen,
     }
@@ -135,10 +135,7 @@ fn lost_primary(poolers: &[ObservedPooler]) -> Option<(String, i64)> {
     poolers.iter().all(|one| one.promised() <= Some(term)).then(|| (lost.record.pod().to_owned(), term))
 }
 
-fn pooler_states(
-    poolers: &[ObservedPooler],
-    leader: Option<&ObservedPooler>,
-) -> BTreeMap<String, PoolerState> {
+fn states(poolers: &[ObservedPooler], leader: Option<&ObservedPooler>) -> BTreeMap<String, PoolerState> {
     let cohort = leader.and_then(ObservedPooler::rule).map_or(&[][..], |rule| &rule.cohort_members);
     let leader_term = leader.and_then(ObservedPooler::term);
     let [leader_id, half_promoted] = [leader, half_promoted(poolers)].map(|one| one.map(ObservedPooler::id));

@@ -14,7 +14,7 @@ use crate::topology::proto::multigres::{Id, ShardRule};
 use crate::topology::registered::Pooler;
 use crate::topology::sql;
 
-/// Query: has this standby reached the end of the archive? It must wait for more WAL, without a recent timeout of `restore_wal.sh`.
+/// Query: has this standby read the whole archive? It must wait for WAL, and `restore_wal.sh` must not have timed out.
 const HAS_READ_ARCHIVE: &str = "select wait_event in ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream') \
      and coalesce(pg_catalog.now() - modification > '15 s', true) \
      from pg_catalog.pg_stat_activity, pg_catalog.pg_stat_file('../archive-timeout', true) where backend_type = 'startup'";
@@ -123,10 +123,8 @@ impl<'a> Electorate<'a> {
 
     /// Fails if the votes of new copies could hide a commit that an absent member still has.
     fn check_copies(&self) -> Result<(), String> {
-        let with_new_volumes = self.with_new_volumes();
-        let Some(pod) = with_new_volumes
-            .first()
-            .filter(|_| needs_absent_voter(&self.voters(), self.policy, &with_new_volumes))
+        let pods = self.with_new_volumes();
+        let Some(pod) = pods.first().filter(|_| needs_absent_voter(&self.voters(), self.policy, &pods))
         else {
             return Ok(());
         };

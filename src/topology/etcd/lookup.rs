@@ -64,10 +64,6 @@ impl Access {
 }
 
 pub(super) fn decode<M: Message + Default>(found: &KeyValue) -> Result<M, Error> {
-    M::decode(found.value.as_slice())
-        .map_err(|_| unreadable(&String::from_utf8_lossy(&found.key), MalformedMessage))
-}
-
-pub(super) fn unreadable(key: &str, source: MalformedMessage) -> Error {
-    Error::Unreadable { key: key.to_owned(), source }
+    let key = || String::from_utf8_lossy(&found.key).into_owned();
+    M::decode(found.value.as_slice()).map_err(|_| Error::Unreadable { key: key(), source: MalformedMessage })
 }

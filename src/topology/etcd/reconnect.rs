@@ -101,7 +101,7 @@ impl TemporaryCell {
     async fn remove_pooler(&self, gateways: Option<Vec<SocketAddr>>) -> Result<(), Error> {
         let Self { etcd, cell, keys, stand_in, original: (records, key) } = self;
         let Some(found) = records.get(key).await? else { return Ok(()) };
-        // No component uses a stand-in without a database. It has the real address, because a new gateway keeps the first it sees.
+        // No component uses a stand-in without a database. Its address is real, because a new gateway keeps the first it sees.
         let MultiPooler { id, hostname, port_map, .. } = decode(&found)?;
         put(etcd, keys, cell).await?;
         put(etcd, &[stand_in], &MultiPooler { id, hostname, port_map, ..MultiPooler::default() }).await?;

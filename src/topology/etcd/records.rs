@@ -9,7 +9,7 @@ use prost::Message;
 use super::desired::{
     CELL, DATABASE, cell_key, database_key, desired_cell, desired_database, pooler_key, pooler_record,
 };
-use super::lookup::{decode, unreadable};
+use super::lookup::decode;
 use super::merge::{WireFields, merge};
 use super::root::ATTEMPTS;
 use super::{readers, root};
@@ -49,7 +49,8 @@ impl Record {
 
     /// The bytes that should replace the existing ones. None if nothing changes.
     fn update(&self, existing: &[u8]) -> Result<Option<Vec<u8>>, Error> {
-        merge(existing, &self.value, self.owned).map_err(|error| unreadable(&self.key, error))
+        merge(existing, &self.value, self.owned)
+            .map_err(|source| Error::Unreadable { key: self.key.clone(), source })
     }
 
     async fn ensure(&self, global: &Access) -> Result<RecordWrite, Error> {

@@ -60,11 +60,11 @@ async fn next_mark(access: &Access, etcd: &Etcd, found: Option<&KeyValue>) -> Re
     if is_own_etcd(access, etcd).await {
         return Ok(Some(own));
     }
-    let stranger = match found {
+    let other = match found {
         Some(mark) => Some(own.describe(&mark.value)),
-        None => describe_stranger(access, etcd, above.as_ref()).await?,
+        None => stranger(access, etcd, above.as_ref()).await?,
     };
-    match stranger {
+    match other {
         Some(whose) => Err(Error::Foreign { root: access.root.clone(), whose, own: own.to_string() }),
         None => Ok(Some(own)),
     }
@@ -99,11 +99,7 @@ pub async fn is_own_etcd(access: &Access, etcd: &Etcd) -> bool {
 }
 
 /// Describes the stranger who uses a root that has no mark itself, if there is one.
-async fn describe_stranger(
-    access: &Access,
-    etcd: &Etcd,
-    above: Option<&KeyValue>,
-) -> Result<Option<String>, Error> {
+async fn stranger(access: &Access, etcd: &Etcd, above: Option<&KeyValue>) -> Result<Option<String>, Error> {
     let keys = keys_below(access, etcd).await?;
     if let Some(pooler) = first_pooler(access, &keys).await? {
         let is_own = match access.tenant.host(&pooler.hostname) {
