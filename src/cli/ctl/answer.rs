@@ -31,7 +31,7 @@ impl Session {
     /// Sends a request. A refusal is an answer too.
     pub async fn send(&self, request: Result<Request<Vec<u8>>, request::Error>) -> anyhow::Result<Answer> {
         let request = request.map_err(|error| failed(kube::Error::BuildRequest(error)))?;
-        let response = self.client().send(request.map(Body::from)).await.map_err(failed)?;
+        let response = self.client.send(request.map(Body::from)).await.map_err(failed)?;
         let (head, body) = response.into_parts();
         let warnings = head.headers.get_all(WARNING).iter();
         let warnings = warnings.filter_map(|warning| warning_text(warning.as_bytes())).collect();

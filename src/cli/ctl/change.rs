@@ -5,7 +5,6 @@ use std::process::ExitCode;
 
 use anyhow::bail;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use k8s_openapi::jiff::Timestamp;
 use kube::Resource;
 use kube::api::{Patch, PatchParams};
 use kube::core::Request;
@@ -21,6 +20,7 @@ use super::pods::rollout_progress;
 use super::session::Session;
 use super::{INTERRUPTED, follow, print_line};
 use crate::cli::Exit;
+use crate::clock::time_of_day;
 
 /// Field manager of these changes.
 const MANAGER: &str = "kubectl-multigres";
@@ -82,7 +82,7 @@ pub async fn restart(session: &Session, RestartArgs { name, wait, approve }: &Re
     {
         bail!("restarts of {name} need approval; add --approve");
     }
-    let new = MultigresClusterSpec { restarted_at: Some(now()?), ..old.clone() };
+    let new = MultigresClusterSpec { restarted_at: Some(Time(time_of_day())), ..old.clone() };
     let mut patch = json!({ "spec": { "restartedAt": new.restarted_at } });
     if *approve {
         patch["metadata"] = json!({ "annotations": { APPROVE: plan::id(&old, &new) } });
@@ -114,11 +114,6 @@ pub async fn restart(session: &Session, RestartArgs { name, wait, approve }: &Re
     Ok(ExitCode::SUCCESS)
 }
 
-/// The current time as an API server stores it.
-fn now() -> anyhow::Result<Time> {
-    Ok(Time(Timestamp::from_second(Timestamp::now().as_second())?))
-}
-
 /// Lets the changes begin that wait for a window.
 pub async fn proceed(session: &Session, ProceedArgs { name }: &ProceedArgs) -> Exit {
     let cluster = session.cluster(name).await?;
@@ -130,7 +125,8 @@ pub async fn proceed(session: &Session, ProceedArgs { name }: &ProceedArgs) -> E
         print_line(&format!("{name}: nothing waits for a window"))?;
         return Ok(ExitCode::SUCCESS);
     }
-    change(session, name, &json!({ "changes": { "startAt": now()? } })).await?;
+    patch::<MultigresCluster>(session, name, &json!({ "changes": { "startAt": Time(time_of_day()) } }))
+        .await?;
     print_line(&format!("{name}: the changes that wait begin now"))?;
     print_consequences(&status.changes.unwrap_or_default().waiting)?;
     Ok(ExitCode::SUCCESS)
@@ -142,7 +138,7 @@ pub async fn pause(session: &Session, PauseArgs { name }: &PauseArgs) -> Exit {
         print_line(&format!("{name} is paused already"))?;
         return Ok(ExitCode::SUCCESS);
     }
-    let (_, consequences) = change(session, name, &json!({ "paused": true })).await?;
+    let (_, consequences) = patch::<MultigresCluster>(session, name, &json!({ "paused": true })).await?;
     let options = session.options();
     print_line(&format!("{name} is paused; to end that, run: kubectl multigres resume {name}{options}"))?;
     print_consequences(&consequences)?;
@@ -155,22 +151,13 @@ pub async fn resume(session: &Session, ResumeArgs { name }: &ResumeArgs) -> Exit
         print_line(&format!("{name} is not paused"))?;
         return Ok(ExitCode::SUCCESS);
     }
-    let (_, consequences) = change(session, name, &json!({ "paused": null })).await?;
+    let (_, consequences) = patch::<MultigresCluster>(session, name, &json!({ "paused": null })).await?;
     print_line(&format!("{name} is resumed"))?;
     print_consequences(&consequences)?;
     Ok(ExitCode::SUCCESS)
 }
 
-/// Changes fields of the spec. Returns the cluster, and the warnings of the API server.
-async fn change(
-    session: &Session,
-    name: &str,
-    spec: &Value,
-) -> anyhow::Result<(MultigresCluster, Vec<String>)> {
-    patch(session, name, spec).await
-}
-
-/// Changes fields of the spec of any kind.
+/// Changes fields of the spec of any kind. Returns the object, and the warnings of the API server.
 pub async fn patch<K: Resource<DynamicType = ()> + DeserializeOwned>(
     session: &Session,
     name: &str,

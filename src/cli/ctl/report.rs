@@ -94,7 +94,7 @@ async fn collect(
     // The API server sends no values of Secrets, because only their metadata is requested.
     let secrets = session.api::<Secret>().list_metadata(&labeled).await;
     listed(secrets, OBJECTS, "Secret", bundle)?;
-    let client = || session.client().clone();
+    let client = || session.client.clone();
     let operators = ListParams::default().fields(&format!("metadata.name={}", install::NAME));
     let webhooks = Api::<MutatingWebhookConfiguration>::all(client()).list(&operators).await;
     listed(webhooks, OBJECTS, "MutatingWebhookConfiguration", bundle)?;
@@ -171,8 +171,7 @@ async fn objects(
     is_wanted: impl Fn(&Value) -> bool,
     bundle: &mut ReportBundle,
 ) -> anyhow::Result<()> {
-    let api: Api<DynamicObject> =
-        Api::namespaced_with(session.client().clone(), &session.namespace, resource);
+    let api: Api<DynamicObject> = Api::namespaced_with(session.client.clone(), &session.namespace, resource);
     let Some(list) = bundle.permitted(&resource.kind, api.list(params).await) else { return Ok(()) };
     let objects = list.items.iter().map(serde_json::to_value).collect::<Result<Vec<_>, _>>()?;
     bundle.objects(OBJECTS, &resource.kind, objects.into_iter().filter(is_wanted).collect())

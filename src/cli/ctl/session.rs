@@ -60,7 +60,7 @@ pub struct Session {
     /// The namespace of all objects that are named.
     pub namespace: String,
     /// The client for short calls.
-    client: Client,
+    pub client: Client,
     /// The client for watches, and for logs that are followed.
     watches: Client,
     connection: Connection,
@@ -97,11 +97,6 @@ impl Session {
         let shards = self.api::<MultiShard>().list(&ListParams::default()).await.map_err(failed)?;
         let is_of = |shard: &MultiShard| shard.spec.cluster == cluster && shard.spec.database == database;
         Ok(shards.items.into_iter().filter(is_of).collect())
-    }
-
-    /// The client for short calls.
-    pub fn client(&self) -> &Client {
-        &self.client
     }
 
     /// The objects of a kind in the namespace.

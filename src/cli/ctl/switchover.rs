@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, anyhow, bail, ensure};
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::{EvictParams, ListParams};
 use multigres_crds::v1alpha1::{
@@ -28,6 +27,7 @@ use super::shards::{ShardChoice, about};
 use super::target::Target;
 use super::{INTERRUPTED, follow, print_line};
 use crate::cli::Exit;
+use crate::clock::time_of_day;
 use crate::impact::lost_slots;
 
 /// Let another instance of a database, or of one of its shards, become primary
@@ -114,7 +114,7 @@ async fn request(
         session.api::<Pod>().evict(from, &EvictParams::default()).await.map_err(failed)?;
         return Ok(None);
     }
-    let at = Time(Timestamp::from_second(Timestamp::now().as_second())?);
+    let at = Time(time_of_day());
     let spec = json!({ "switchover": { "at": at, "from": from, "to": to } });
     if shard.labels().contains_key(labels::MANAGED) {
         patch::<MultigresCluster>(session, &shard.spec.cluster, &spec).await?;

@@ -106,7 +106,7 @@ pub struct Failover {
 }
 
 /// A pod.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PodState {
     pub name: String,
@@ -206,19 +206,16 @@ fn shard(objects: &Objects, shard: &MultiShard) -> ShardState {
         pod.joined = joined(shard, &pod.name);
         pod.lag_bytes = objects.lags.get(&pod.name).copied();
     }
+    let status = shard.status.clone().unwrap_or_default();
     ShardState {
         table_group: table_group.clone(),
         shard: range.clone(),
-        serving_writes: shard.status.as_ref().map(|status| status.serving_writes).unwrap_or_default(),
+        serving_writes: status.serving_writes,
         address: shard.address(),
         instances: found,
-        volumes: shard.status.as_ref().map(|status| status.volumes.clone()).unwrap_or_default(),
-        copies: shard.status.as_ref().map(|status| status.copies.clone()).unwrap_or_default(),
-        import: shard
-            .status
-            .as_ref()
-            .and_then(|status| status.import.clone())
-            .filter(|import| !import.step.is_final()),
+        volumes: status.volumes,
+        copies: status.copies,
+        import: status.import.filter(|import| !import.step.is_final()),
         gateways: pods_of(objects, Component::UnitGateway, &place),
         orchestrators: pods_of(objects, Component::UnitOrch, &place),
     }
@@ -258,18 +255,15 @@ impl PodState {
         Self {
             name: pod.name_any(),
             state: state(pod),
-            role: None,
-            joined: None,
-            lag_bytes: None,
             restarts: containers(pod).map(|container| container.restart_count).sum(),
             image: main_container(pod).and_then(|container| container.image.clone()),
+            ..Self::default()
         }
     }
 
     /// An instance that should exist.
     fn missing(name: String) -> Self {
-        let state = "missing".to_owned();
-        Self { name, state, role: None, joined: None, lag_bytes: None, restarts: 0, image: None }
+        Self { name, state: "missing".to_owned(), ..Self::default() }
     }
 }
 
