@@ -19,7 +19,7 @@ fn command(judgment: &Judgment, finding: &Remark<'_>) -> String {
         format!(",line={},endLine={0},col={},endColumn={end}", span.line, span.column)
     });
     let (file, title) = (property(&judgment.file.name), property(finding.id));
-    let message = data(&finding.message.to_string());
+    let message = data(&finding.message);
     format!("::{} file={file}{place},title={title}::{message}", finding.level.as_str())
 }
 

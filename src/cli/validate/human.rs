@@ -56,7 +56,7 @@ fn group<'f>(finding: &Remark<'f>, file: &'f File) -> Group<'f> {
         Severity::Error => Title::ERROR,
         Severity::Warning => Title::WARNING,
     };
-    let title = title.primary_title(finding.message.to_string()).id(finding.id);
+    let title = title.primary_title(finding.message.clone()).id(finding.id);
     let Some(span) = finding.span else { return title.element(Origin::path(file.name.as_str())) };
     let mark = AnnotationKind::Primary.span(span.bytes.clone());
     title.element(Snippet::source(file.text.as_str()).path(file.name.as_str()).annotation(mark))

@@ -1,6 +1,5 @@
 //! Checks a single document, and adds the positions of the findings.
 
-use std::fmt;
 use std::rc::Rc;
 
 use k8s_openapi::jiff::Timestamp;
@@ -64,15 +63,9 @@ pub struct Remark<'j> {
     pub level: Severity,
     /// Identifier of the rule.
     pub id: &'static str,
-    pub message: Message<'j>,
+    /// Text of the finding, including the field.
+    pub message: String,
     pub span: Option<&'j Span>,
-}
-
-/// Text of a finding, including the field.
-#[derive(Clone, Copy, Debug)]
-pub struct Message<'j> {
-    field: &'j str,
-    text: &'j str,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,15 +76,6 @@ pub enum Severity {
 
 fn name_of<S: serde::Serializer>(file: &Rc<File>, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(&file.name)
-}
-
-impl fmt::Display for Message<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if !self.field.is_empty() {
-            write!(f, "{}: ", self.field)?;
-        }
-        f.write_str(self.text)
-    }
 }
 
 impl Severity {
@@ -166,13 +150,13 @@ impl Judgment {
         let errors = self.errors.iter().map(|LocatedError { field, reason, rule, message, span }| Remark {
             level: Severity::Error,
             id: rule.unwrap_or(reason),
-            message: Message { field, text: message },
+            message: if field.is_empty() { message.clone() } else { format!("{field}: {message}") },
             span: span.as_ref(),
         });
         let warnings = self.warnings.iter().map(|Warning { rule, message, span }| Remark {
             level: Severity::Warning,
             id: rule.unwrap_or(rules::NOTICE),
-            message: Message { field: "", text: message },
+            message: message.clone(),
             span: span.as_ref(),
         });
         errors.chain(warnings)

@@ -56,7 +56,7 @@ fn result(judgment: &Judgment, finding: &Remark<'_>, rule_index: usize) -> Value
     json!({
         "level": finding.level.as_str(),
         "locations": [{ "physicalLocation": location }],
-        "message": { "text": finding.message.to_string() },
+        "message": { "text": finding.message },
         "ruleId": finding.id,
         "ruleIndex": rule_index,
     })

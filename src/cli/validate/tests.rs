@@ -73,8 +73,7 @@ spec:
       spec: {pools: [{cell: zone-a, primary: {postgres: {resources: {requests: {memory: 512m}}}}}]}
 ";
     let review = reviewed(text, false);
-    let has_short_path =
-        |finding: &Remark<'_>| finding.message.to_string().ends_with("(ledger, zone-a primary)");
+    let has_short_path = |finding: &Remark<'_>| finding.message.ends_with("(ledger, zone-a primary)");
     let finding = review.judgments[0].findings().find(has_short_path).unwrap();
     assert_eq!(text[finding.span.unwrap().bytes.clone()].trim(), "512m");
 }
