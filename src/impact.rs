@@ -26,6 +26,7 @@ use multigres_crds::with_child_type;
 use multigres_webhooks::knowledge::impact::{self, Impact, Plan, Severity};
 use multigres_webhooks::knowledge::lookup::{Lookup, Offline};
 use multigres_webhooks::rules::child_protection::edits::{FieldStep, changed_fields};
+use multigres_webhooks::rules::text::count;
 
 use self::changes::Changes;
 use self::parts::{Built, Part, Parts, ShardName, managed_by, parts};
@@ -423,8 +424,4 @@ fn growth(part: &Part, before: &Built, after: &Built) -> Option<Consequence> {
     let volumes = if matches!(part, Part::Backups(_)) { "volume grows" } else { "volumes grow" };
     (old != new && size(old) < size(new))
         .then(|| (Disruption::Grown, format!("{part}: {volumes} {old} → {new} online, no restart")))
-}
-
-fn count(number: i64, thing: &str) -> String {
-    if number == 1 { format!("1 {thing}") } else { format!("{number} {thing}s") }
 }

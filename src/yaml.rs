@@ -10,7 +10,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use serde_saphyr::{SerializerOptions, ser_options};
+use serde_saphyr::ser_options;
 
 /// Reads a text with at most one document. An empty text is read as null.
 ///
@@ -34,13 +34,10 @@ pub fn read<T: DeserializeOwned>(text: &str) -> io::Result<T> {
 /// kubectl reads YAML 1.1, in which an unquoted `yes`, `012` or `1_000` is not a string. So strings are quoted for
 /// both versions of YAML.
 pub fn write(objects: &[impl Serialize], out: &mut impl Write) -> io::Result<()> {
-    let text = serde_saphyr::to_string_multiple_with_options(objects, options()).map_err(io::Error::other)?;
+    // Keep text without line breaks on one line, so that it can be searched for.
+    let options = ser_options! { folded_wrap_chars: usize::MAX };
+    let text = serde_saphyr::to_string_multiple_with_options(objects, options).map_err(io::Error::other)?;
     out.write_all(text.as_bytes())
-}
-
-/// Keeps text without line breaks on one line, so that it can be searched for.
-fn options() -> SerializerOptions {
-    ser_options! { folded_wrap_chars: usize::MAX }
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
 //! The command `crds`, which prints the CustomResourceDefinitions.
 
 use std::fs;
-use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -30,7 +29,6 @@ pub fn run(args: &Args) -> Exit {
                 let path = directory.join(format!("{name}.yaml"));
                 let mut file = fs::File::create(&path).with_context(|| path.display().to_string())?;
                 yaml::write(std::slice::from_ref(definition), &mut file)?;
-                file.flush()?;
             }
         }
     }
