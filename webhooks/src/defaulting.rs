@@ -235,3 +235,18 @@ fn flag(spec: Json<'_>, path: &[&str]) -> Option<bool> {
 fn is_map(spec: Json<'_>, field: &str) -> bool {
     spec.field(field).is_some_and(Json::is_map)
 }
+
+/// The items of the list at this path. Empty if there is no list.
+fn list<'a>(of: Json<'a>, path: &[&str]) -> impl Iterator<Item = Json<'a>> + use<'a> {
+    of.at(path).unwrap_or(Json::NULL).items()
+}
+
+/// The spec of each database.
+fn database_specs(spec: Json<'_>) -> impl Iterator<Item = Json<'_>> {
+    list(spec, &["databases", "templates"]).filter_map(|template| template.field("spec"))
+}
+
+/// The pools of all table groups of a database.
+fn full_pools(database: Json<'_>) -> impl Iterator<Item = Json<'_>> {
+    list(database, &["tableGroups"]).flat_map(|group| list(group, &["shardTemplate", "pools"]))
+}

@@ -5,6 +5,7 @@ use multigres_crds::quantity::{self, Nanos, Quantity};
 use multigres_crds::resolve::default_values;
 use multigres_crds::v1alpha1::BackupRetention;
 
+use super::{database_specs, full_pools, list};
 use crate::fast::json::Json;
 use crate::rules::backup_sizes::{gibibytes, kept_full_backups, suitable_size};
 
@@ -13,8 +14,7 @@ pub const PATH: [&str; 2] = ["databases", "backupVolumeSize"];
 
 /// The size that suits all databases without a location. None if the default suffices.
 pub fn choose(spec: Json<'_>) -> Option<String> {
-    let templates = list(spec.at(&["databases", "templates"]));
-    let size = templates.filter_map(|template| size_for(spec, template.field("spec")?)).max()?;
+    let size = database_specs(spec).filter_map(|database| size_for(spec, database)).max()?;
     (Some(size) > quantity::parse(BACKUP_STORAGE)).then(|| gibibytes(size))
 }
 
@@ -42,18 +42,11 @@ fn size_for<'a>(spec: Json<'a>, database: Json<'a>) -> Option<Nanos> {
 
 /// The largest data volume of a database, in either form.
 fn largest_volume(database: Json<'_>) -> Option<Nanos> {
-    let short =
-        list(database.field("pools")).flat_map(|entry| [entry.field("primary"), entry.field("replica")]);
-    let full =
-        list(database.field("tableGroups")).flat_map(|group| list(group.at(&["shardTemplate", "pools"])));
+    let short = list(database, &["pools"]).flat_map(|entry| [entry.field("primary"), entry.field("replica")]);
     let storage = ["dataVolumeClaimTemplate", "resources", "requests", "storage"];
-    let sizes =
-        short.flatten().chain(full).filter_map(|pool| pool.at(&storage)).chain(database.field("storage"));
+    let pools = short.flatten().chain(full_pools(database));
+    let sizes = pools.filter_map(|pool| pool.at(&storage)).chain(database.field("storage"));
     sizes.filter_map(|size| size.read::<Quantity>().ok()?.value()).max()
-}
-
-fn list(value: Option<Json<'_>>) -> impl Iterator<Item = Json<'_>> {
-    value.unwrap_or(Json::NULL).items()
 }
 
 #[cfg(test)]

@@ -5,23 +5,14 @@ use multigres_crds::resolve::{default_values, is_managed};
 use serde_json::{Value, json};
 
 use super::additions::Additions;
+use super::{database_specs, full_pools, list};
 use crate::fast::json::Json;
 
 const PATH: [&str; 2] = ["databases", "onlyNeededComponents"];
 
-fn databases(spec: Json<'_>) -> impl Iterator<Item = Json<'_>> {
-    spec.at(&["databases", "templates"])
-        .unwrap_or(Json::NULL)
-        .items()
-        .filter_map(|template| template.field("spec"))
-}
-
-fn needs_default_cell<'a>(database: Json<'a>) -> bool {
-    let list = |of: Json<'a>, path: &[&str]| of.at(path).unwrap_or(Json::NULL).items();
-    let of_groups =
-        list(database, &["tableGroups"]).flat_map(|group| list(group, &["shardTemplate", "pools"]));
+fn needs_default_cell(database: Json<'_>) -> bool {
     let mut cells = list(database, &["pools"])
-        .chain(of_groups)
+        .chain(full_pools(database))
         .map(|pool| pool.field("cell").and_then(Json::text))
         .peekable();
     if cells.peek().is_none() {
@@ -34,9 +25,9 @@ fn needs_default_cell<'a>(database: Json<'a>) -> bool {
 fn flag(spec: Json<'_>, old: Json<'_>) -> Option<bool> {
     let is_short = || {
         old.is_null()
-            && spec.at(&["cells", "templates"]).unwrap_or(Json::NULL).items().next().is_none()
+            && list(spec, &["cells", "templates"]).next().is_none()
             && is_managed(spec.at(&["cells", "managed"]).and_then(Json::flag))
-            && databases(spec).any(needs_default_cell)
+            && database_specs(spec).any(needs_default_cell)
     };
     let written = |spec: Json<'_>| spec.at(&PATH).and_then(Json::flag);
     written(spec).or_else(|| written(old)).or_else(|| is_short().then_some(true))
@@ -59,7 +50,7 @@ pub fn etcd(spec: Json<'_>, old: Json<'_>) -> (Value, Value) {
         database.field("instances").and_then(|it| it.read::<i32>().ok()) == Some(1)
             || database.field("durabilityPolicy").and_then(Json::text) == Some("AT_LEAST_1")
     };
-    let members = if databases(spec).all(is_single) { 1 } else { defaults::ETCD_REPLICAS };
+    let members = if database_specs(spec).all(is_single) { 1 } else { defaults::ETCD_REPLICAS };
     let stored = |field| old.at(&["globalTopoServer", "managedSpec", field])?.value().ok();
     (
         stored("replicas").unwrap_or_else(|| members.into()),
