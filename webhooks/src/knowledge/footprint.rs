@@ -169,12 +169,16 @@ impl UsedTopology {
 
     /// True if some keys belong to both.
     pub fn overlaps(&self, other: &Self) -> bool {
-        let within = |inner: &str, outer: &str| {
-            inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-        };
-        !self.endpoints.is_disjoint(&other.endpoints)
-            && (within(&self.root, &other.root) || within(&other.root, &self.root))
+        !self.endpoints.is_disjoint(&other.endpoints) && paths_overlap(&self.root, &other.root)
     }
+}
+
+/// True if both paths are equal, or if one contains the other.
+pub(crate) fn paths_overlap(one: &str, other: &str) -> bool {
+    let within = |inner: &str, outer: &str| {
+        inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    };
+    within(one, other) || within(other, one)
 }
 
 /// Hashes of the kinds and names of a cluster's objects.

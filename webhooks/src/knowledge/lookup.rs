@@ -22,6 +22,16 @@ pub enum Known<T> {
     NotYet,
 }
 
+impl<T: Default> Known<T> {
+    /// The answer, or an empty one if it is unknown.
+    pub(crate) fn or_empty(self) -> T {
+        match self {
+            Self::Yes(answer) => answer,
+            Self::NotYet => T::default(),
+        }
+    }
+}
+
 /// The current state of a volume claim.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Claim {

@@ -176,10 +176,7 @@ fn same_within(view: &View<'_>, first: ObjectOrigin, source: ObjectOrigin) -> Op
 }
 
 fn neighbors(cx: &ClusterContext<'_>) -> Vec<Arc<Neighbor>> {
-    match cx.lookup.neighbors(cx.new.footprint()) {
-        Known::Yes(others) => others,
-        Known::NotYet => Vec::new(),
-    }
+    cx.lookup.neighbors(cx.new.footprint()).or_empty()
 }
 
 /// The other cluster in messages.

@@ -6,7 +6,7 @@ use multigres_crds::v1alpha1::{MultigresClusterStatus, StringMap};
 
 use crate::engine::rule::ClusterContext;
 use crate::engine::view::View;
-use crate::knowledge::lookup::{Known, Lookup};
+use crate::knowledge::lookup::Lookup;
 use crate::rules::volumes::manages_databases;
 
 /// True if a database has had no data, and cannot get any before the update takes effect.
@@ -31,10 +31,7 @@ fn has_volumes_of_others(view: &View<'_>, lookup: &dyn Lookup) -> bool {
     let count = |database: Option<&String>| {
         let mut labels: StringMap = labels::of_cluster(cluster);
         labels.extend(database.map(|name| (labels::DATABASE.to_owned(), name.clone())));
-        match lookup.claims(namespace, &labels) {
-            Known::Yes(claims) => claims.iter().filter(|claim| claim.pool.is_some()).count(),
-            Known::NotYet => 0,
-        }
+        lookup.claims(namespace, &labels).or_empty().iter().filter(|claim| claim.pool.is_some()).count()
     };
     count(None) > view.databases.iter().map(|database| count(Some(&database.template.name))).sum()
 }

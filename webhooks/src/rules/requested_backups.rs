@@ -5,10 +5,7 @@ use std::collections::BTreeSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use multigres_crds::names;
 use multigres_crds::resolve::backup_setting;
-use multigres_crds::v1alpha1::{
-    BackupReclaimPolicy, BackupType, DatabaseTemplate, MultigresBackup, MultigresBackupStatus,
-    MultigresCluster,
-};
+use multigres_crds::v1alpha1::{BackupReclaimPolicy, BackupType, MultigresBackup, MultigresBackupStatus};
 
 use crate::document::object::Object;
 use crate::document::path::Path;
@@ -61,8 +58,8 @@ pub(super) fn missing<'n>(
         return impossible(cluster, database);
     };
     let found = lookup.cluster(namespace, cluster);
-    databases
-        .extend(found.iter().flat_map(|cluster| templates(cluster)).map(|template| template.name.clone()));
+    let templates = found.iter().flat_map(|cluster| &cluster.spec.databases).flat_map(|it| &it.templates);
+    databases.extend(templates.map(|template| template.name.clone()));
     if databases.contains(database) {
         return Vec::new();
     }
@@ -93,10 +90,6 @@ fn impossible<'n>(cluster: &'n str, database: &'n str) -> Vec<Missing<'n>> {
     ];
     let named = problems.into_iter().filter(|(_, name, _)| !name.is_empty());
     named.filter_map(|(field, name, message)| Some(Missing { field, name, message: message? })).collect()
-}
-
-fn templates(cluster: &MultigresCluster) -> &[DatabaseTemplate] {
-    cluster.spec.databases.as_ref().map_or(&[], |databases| &databases.templates)
 }
 
 rule!(
@@ -157,7 +150,7 @@ fn taken_name<'a>(cx: &BackupContext<'a>) -> Option<(&'a str, String)> {
     let (name, spec) = (cx.new.metadata.name.as_deref()?, &cx.new.spec);
     let (_, minute) = name.rsplit_once('-')?;
     let cluster = cx.lookup.cluster(namespace(cx.new), &spec.cluster)?;
-    let database = templates(&cluster).iter().find(|template| template.name == spec.database)?;
+    let database = cluster.spec.database(&spec.database)?;
     let schedules = backup_setting(&cluster.spec, &database.spec, |backup| backup.schedules.as_ref())?;
     let is_its =
         |schedule: &&str| names::scheduled_backup(&spec.cluster, &spec.database, schedule, minute) == name;
@@ -206,8 +199,8 @@ fn holds_the_last(backup: &MultigresBackup, lookup: &dyn Lookup) -> bool {
         return false;
     }
     let Some(cluster) = lookup.cluster(namespace, &spec.cluster) else { return false };
-    let stays = cluster.metadata.deletion_timestamp.is_none()
-        && templates(&cluster).iter().any(|template| template.name == spec.database);
+    let stays =
+        cluster.metadata.deletion_timestamp.is_none() && cluster.spec.database(&spec.database).is_some();
     let said =
         cluster.status.as_ref().and_then(|status| status.databases.get(&spec.database)?.backup.as_ref());
     let others = || match lookup.backups(namespace, &spec.cluster, &spec.database) {

@@ -24,6 +24,7 @@ use crate::document::path::{FieldPath, Path};
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{Database, View};
+use crate::knowledge::footprint::paths_overlap;
 use crate::knowledge::lookup::Known;
 use crate::report::{Reason, quote};
 use crate::rules::backups::disasters::may_come_back;
@@ -252,7 +253,7 @@ fn repositories_are_apart(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let namespace = cx.new.identity().0;
         let is_same_server = theirs.server(namespace) == ours.server(namespace);
         let (theirs, ours) = (place(theirs, restore.source), place(ours, (own, name)));
-        if is_same_server && overlap(&theirs, &ours) {
+        if is_same_server && paths_overlap(&theirs, &ours) {
             let message = format!(
                 "{} holds the backups to restore, and the new database would store its own in {}; give the new database \
                  another name, or a backup.s3 with another keyPrefix",
@@ -280,14 +281,6 @@ pub(super) fn is_own_volume(view: &View<'_>, database: &Database<'_>, claim: &st
 /// Path of a database's backups on their server.
 fn place(s3: &S3Backup, (cluster, database): (&str, &str)) -> String {
     format!("{}/{}", s3.bucket, s3.prefix(cluster, database))
-}
-
-/// True if both paths are equal, or if one contains the other.
-fn overlap(one: &str, other: &str) -> bool {
-    let within = |inner: &str, outer: &str| {
-        inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-    };
-    within(one, other) || within(other, one)
 }
 
 rule!(

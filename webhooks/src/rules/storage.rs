@@ -15,7 +15,7 @@ use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::{CELLS, View};
-use crate::knowledge::lookup::{Claim, Known, Lookup, StorageClass};
+use crate::knowledge::lookup::{Claim, Known, StorageClass};
 use crate::report::{Reason, quote};
 use crate::rules::text::{count, table_group};
 use crate::rules::volumes::{
@@ -146,7 +146,7 @@ fn volumes_of_etcd(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let meta = &cx.new.cluster.metadata;
     let (Some(namespace), Some(cluster)) = (&meta.namespace, &meta.name) else { return };
     let mut check = |path: &Path<'_>, cell: Option<&str>, replicas: i32| {
-        let claims = claims_of_etcd(cx.lookup, namespace, &Labels::of_etcd(cluster, cell));
+        let claims = cx.lookup.claims(namespace, &Labels::of_etcd(cluster, cell).selector()).or_empty();
         check_members(path, replicas, &claims, report);
         check_tls(&INTERNAL_TLS, internal_tls(cx.new.cluster).is_some(), &claims, report);
     };
@@ -165,18 +165,10 @@ fn volumes_of_etcd(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 fn volumes_of_etcd_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let ChildSpec::TopoServer(server) = cx.new.spec else { return };
     if cx.old.is_none() {
-        let claims = claims_of_etcd(cx.lookup, cx.new.namespace, &server.labels());
+        let claims = cx.lookup.claims(cx.new.namespace, &server.labels().selector()).or_empty();
         check_members(&REPLICAS, server.replicas, &claims, report);
         let has_tls = server.pods.internal_tls_secret_ref.is_some();
         check_tls(&INTERNAL_TLS_SECRET, has_tls, &claims, report);
-    }
-}
-
-/// The claims of an etcd. Empty if they are unknown.
-fn claims_of_etcd(lookup: &dyn Lookup, namespace: &str, labels: &Labels) -> Vec<Claim> {
-    match lookup.claims(namespace, &labels.selector()) {
-        Known::Yes(claims) => claims,
-        Known::NotYet => Vec::new(),
     }
 }
 

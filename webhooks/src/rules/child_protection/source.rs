@@ -259,8 +259,7 @@ impl FieldSource<'_> {
     }
 
     fn database(&self) -> Option<&DatabaseTemplate> {
-        let name = self.database_name();
-        self.databases().iter().find(|database| database.name == name)
+        self.cluster?.spec.database(self.database_name())
     }
 
     fn databases(&self) -> &[DatabaseTemplate] {

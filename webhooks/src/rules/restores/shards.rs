@@ -12,7 +12,7 @@ use crate::document::path::Path;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::ClusterContext;
 use crate::engine::view::{Database, View};
-use crate::knowledge::lookup::{Claim, Known};
+use crate::knowledge::lookup::Claim;
 use crate::report::{Reason, quote};
 use crate::rules::text::{advice, count};
 
@@ -102,10 +102,7 @@ pub(super) fn match_the_source(path: &Path<'_>, restore: &Restore<'_>, report: &
 }
 
 fn claims(cx: &ClusterContext<'_>, labels: &StringMap) -> Vec<Claim> {
-    match cx.lookup.claims(cx.new.cluster.metadata.namespace.as_deref().unwrap_or_default(), labels) {
-        Known::Yes(claims) => claims,
-        Known::NotYet => Vec::new(),
-    }
+    cx.lookup.claims(cx.new.identity().0, labels).or_empty()
 }
 
 /// Compares the shards with the backup volumes of a source that no longer exists. Returns false if it has left none.

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::engine::testing::{Recorded, found};
-use crate::knowledge::lookup::{Lookup, Offline};
+use crate::knowledge::lookup::{Known, Lookup, Offline};
 use crate::testing::{FULL, edit, edited, small, volume};
 
 const PATH: &str = "spec.databases.templates[1].spec.restoreFrom";
