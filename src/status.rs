@@ -4,6 +4,7 @@
 pub mod backups;
 pub mod obstacle;
 pub mod progress;
+pub mod recovery;
 pub mod space;
 pub mod work;
 

@@ -34,7 +34,8 @@ const SCRIPT: &str = concat!(
 /// Number of further attempts of a drill.
 const RETRIES_OF_DRILL: i32 = 1;
 
-/// The result of a recovery that has found its repository empty.
+/// The code with which a recovery reports an empty repository. The Job gets it from its reader. It must not change, because
+/// operators of release 7c464ec2 take any other result for a restored backup.
 pub const NO_BACKUPS: &str = "the repository is empty";
 
 /// Name of the volume with the shard's own repository.

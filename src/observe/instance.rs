@@ -214,6 +214,18 @@ mod tests {
 
     use super::*;
 
+    impl FailedCheck {
+        /// The failure that is found after a script has ended in an init container, with this termination message.
+        pub(crate) fn after(name: &str, ended: &std::process::Output, message: &str) -> Option<Self> {
+            let state = json!({ "terminated": { "exitCode": ended.status.code(), "message": message } });
+            let pod = json!({
+                "spec": { "initContainers": [{ "name": name, "image": "postgres" }] },
+                "status": { "initContainerStatuses": [{ "name": name, "state": state }] },
+            });
+            Instance::project(&pod).failed_check
+        }
+    }
+
     #[test]
     fn the_time_of_readiness_is_read_from_the_condition() {
         let at = "2026-01-01T00:00:00Z";

@@ -4,9 +4,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::SignedDuration;
 use multigres_crds::v1alpha1::{CopyProgress, ImportStatus};
 
+use crate::fields::values;
+
 /// The last progress in an output.
 pub fn read(output: &str, time: Time) -> Option<CopyProgress> {
-    let line = output.lines().rev().find_map(|line| line.strip_prefix("progress "))?;
+    let line = values(output, "progress").next_back()?;
     let mut numbers = line.split(' ').map(|word| word.parse::<i64>().ok().filter(|number| *number >= 0));
     let (bytes, total_bytes, seconds) = (numbers.next()??, numbers.next()??, numbers.next()??);
     let bytes_per_second = bytes / seconds.max(1);
@@ -45,20 +47,36 @@ pub fn size(bytes: i64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::process::Command;
+
     use k8s_openapi::jiff::Timestamp;
 
     use super::*;
 
+    /// The output of the script for each call: the percent in pgBackRest's log, the size, and the seconds so far.
+    fn printed(calls: &[(&str, i64, i64)]) -> String {
+        let call = |(percent, size, seconds): &(&str, i64, i64)| {
+            format!(
+                "echo 'restore file x (8KB, {percent}%)' | progress - {size} $((100 - {seconds})); echo log\n"
+            )
+        };
+        let calls: String = calls.iter().map(call).collect();
+        let script = [include_str!("../pod/live/progress.sh"), "date() { echo 100; }\n", &calls].concat();
+        String::from_utf8(Command::new("sh").args(["-c", &script]).output().unwrap().stdout).unwrap()
+    }
+
     #[test]
     fn the_last_line_of_progress_becomes_a_bar() {
+        let whole = printed(&[("50.00", 2, 3)]);
         for (output, expected) in [
-            ("progress 0 0 0", Some("[--------------------] 0% of 0 KiB, 0 KiB/s")),
+            (&*printed(&[("0.00", 0, 0)]), Some("[--------------------] 0% of 0 KiB, 0 KiB/s")),
             (
-                "progress 1 2 3\nprogress 1073741824 4294967296 32\nlog",
+                &printed(&[("50.00", 2, 3), ("25.00", 4 << 30, 32)]),
                 Some("[#####---------------] 25% of 4096 MiB, 32 MiB/s, 1m 36s left"),
             ),
-            ("progress -1 2 3", None),
-            ("progress 1 2", None),
+            // The clock was set back.
+            (&printed(&[("50.00", 2, -3)]), None),
+            (whole.rsplit_once(' ').unwrap().0, None),
         ] {
             assert_eq!(read(output, Time(Timestamp::UNIX_EPOCH)).as_ref().map(bar).as_deref(), expected);
         }

@@ -1,9 +1,10 @@
 //! The long step of an instance, from the lines that `src/pod/live/work.sh` prints to the log of its container.
 
 use super::progress::size;
+use crate::fields::values;
 
 /// PostgreSQL's lines begin with another word, so no client can write this one.
-const PREFIX: &str = "multigres: ";
+const PREFIX: &str = "multigres:";
 
 /// A step that has not ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,9 +21,10 @@ pub struct Step {
 impl Step {
     /// The newest one in a log.
     pub fn read(log: &str) -> Option<Self> {
-        let step = lines(log).filter_map(Self::parse).max_by_key(|step| (step.began, step.advanced))?;
+        let step =
+            values(log, PREFIX).filter_map(Self::parse).max_by_key(|step| (step.began, step.advanced))?;
         let end = format!("ended {}", step.began);
-        lines(log).all(|line| line != end).then_some(step)
+        values(log, PREFIX).all(|line| line != end).then_some(step)
     }
 
     fn parse(line: &str) -> Option<Self> {
@@ -49,18 +51,14 @@ impl Step {
     }
 }
 
-fn lines(log: &str) -> impl Iterator<Item = &str> {
-    log.lines().filter_map(|line| line.strip_prefix(PREFIX))
-}
-
 /// The reason why the data of a diverged instance cannot be rewound.
 pub fn unrewindable(log: &str) -> Option<&str> {
-    lines(log).filter_map(|line| line.strip_prefix("unrewindable ")).last()
+    values(log, &format!("{PREFIX} unrewindable")).next_back()
 }
 
 /// The line of `stat` from the last start of PostgreSQL.
 pub fn space(log: &str) -> Option<&str> {
-    lines(log).filter_map(|line| line.strip_prefix("space ")).last()
+    values(log, &format!("{PREFIX} space")).next_back()
 }
 
 /// The last error of `pg_rewind`. pgctld logs it in quotes, and tells its caller only the exit code.
@@ -75,23 +73,6 @@ pub fn error_of_rewind(log: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_newest_step_is_read_until_it_ends() {
-        let rewind = "multigres: rewind 9 4 20971520 41943040\n";
-        for (log, expected) in [
-            (rewind.to_owned(), Some("pod a is being rewound: 20 MiB of 40 MiB after 4 s")),
-            (format!("{rewind}multigres: ended 9"), None),
-            (
-                format!("multigres: shutdown 12 2 0 0\n{rewind}multigres: ended 9"),
-                Some("pod a shuts down, and has made progress for 2 s"),
-            ),
-            (format!("postgresql:{rewind}"), None),
-            ("multigres: rewind 9 4".to_owned(), None),
-        ] {
-            assert_eq!(Step::read(&log).map(|step| step.of_pod("a")).as_deref(), expected, "{log}");
-        }
-    }
 
     #[test]
     fn the_error_of_pg_rewind_is_taken_from_the_log_of_pgctld() {

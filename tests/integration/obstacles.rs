@@ -1,10 +1,13 @@
 //! Pods that Kubernetes does not start, and changes that must wait for them.
 
+use std::fs;
+use std::process::Command;
+
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
 use serde_json::{Value, json};
 
-use crate::installation::{Installation, Namespace};
+use crate::installation::{Installation, Namespace, eventually};
 use crate::samples::{SMALL, converged};
 
 /// Waits until an object is progressing for this reason, with a message that has all of these parts.
@@ -176,4 +179,60 @@ async fn a_database_looks_for_its_backups_once_its_former_volumes_are_gone() {
 
     release_claim(&namespace, claim).await;
     namespace.until("job", "small-app-default-0-inf-recover", "is created", |_| true).await;
+}
+
+/// Runs the script of a container for a backup of 4 GB on a tiny volume, and returns its termination message.
+fn message_on_a_small_volume(container: &Value) -> String {
+    const PROGRAMS: &str = r#"stat() { echo 1; }
+    pgbackrest() { case $* in *repo-ls) echo backup ;; *) echo '"error":false,"info":{"a":{},"size":4000000000},"label":"1F"' ;; esac; }
+    "#;
+    let (directory, command) = (tempfile::tempdir().unwrap(), container["command"].as_array().unwrap());
+    let script = command[command.len() - 2].as_str().unwrap().replace("/data", "data");
+    let variables = container["env"].as_array().unwrap().iter().filter(|it| it["name"] == "MAY_GROW");
+    Command::new("sh")
+        .args(["-c", &[PROGRAMS, &script].concat(), "restore", "recover"])
+        .envs(variables.map(|it| ("MAY_GROW", it["value"].as_str().unwrap())))
+        .env("LAST_WORDS", "words")
+        .current_dir(&directory)
+        .output()
+        .unwrap();
+    fs::read_to_string(directory.path().join("words")).unwrap()
+}
+
+#[tokio::test]
+async fn a_database_that_comes_back_gets_volumes_with_room_for_its_backup() {
+    let namespace = Installation::shared().await.namespace("recovery-grows").await;
+    let mut cluster: Value = serde_saphyr::from_str(SMALL).unwrap();
+    let spec = &mut cluster["spec"];
+    spec["backup"] = json!({"ifExists": "Restore", "s3": {"bucket": "grows", "region": "eu-west-1"}});
+    spec["databases"]["templates"][0]["spec"]["pools"][0]["primary"]["dataVolumeClaimTemplate"] =
+        json!({"resources": {"requests": {"storage": "2Gi"}}, "growUpTo": "20Gi"});
+    // No fake node may run the pod of the Job.
+    spec["cells"]["templates"][0]["spec"]["placement"] = json!({"zone": "nowhere"});
+    namespace.apply(&cluster.to_string()).await.unwrap();
+    let (shard, job) = ("small-app-default-0-inf", "small-app-default-0-inf-recover");
+    let first = namespace.until("job", job, "is created", |_| true).await;
+    let containers = first["spec"]["template"]["spec"]["initContainers"].as_array().unwrap();
+    let message = message_on_a_small_volume(containers.last().unwrap());
+
+    let selector = format!("job-name={job}");
+    let pod = || async {
+        let names = namespace.must(&["get", "pods", "-l", &selector, "-o", "name"]).await;
+        names.lines().next().map(str::to_owned)
+    };
+    let pod = eventually("the Job has a pod", pod).await.unwrap();
+    let ended = json!({
+        "name": "recover", "image": "", "imageID": "", "ready": false, "restartCount": 0,
+        "state": {"terminated": {"exitCode": 1, "message": message}},
+    });
+    let status = json!({"status": {"phase": "Failed", "initContainerStatuses": [ended]}}).to_string();
+    namespace.must(&["patch", &pod, "--subresource=status", "--type=merge", "-p", &status]).await;
+
+    let is_grown = |claim: &Value| claim["spec"]["resources"]["requests"]["storage"] == "5723Mi";
+    namespace.until("pvc", job, "has the size", is_grown).await;
+    namespace
+        .until("job", job, "is repeated", |job| job["metadata"]["uid"] != first["metadata"]["uid"])
+        .await;
+    let status = namespace.get("multishard", shard).await.unwrap()["status"].take();
+    assert_eq!(status["grownVolumes"], json!({"a-primary": "5723Mi", "a-replica": "5723Mi"}));
 }

@@ -2,6 +2,7 @@
 
 mod guards;
 mod reload;
+mod reports;
 mod slots;
 
 use std::fs;
@@ -55,6 +56,11 @@ fn the_entry_script_watches_postgresql_and_passes_on_changed_secrets() {
 #[test]
 fn long_steps_report_their_progress_and_need_nobody() {
     check("steps.yaml");
+}
+
+#[test]
+fn background_scripts_log_their_errors_without_a_flood_or_a_password() {
+    check("errors.yaml");
 }
 
 #[test]

@@ -30,6 +30,7 @@ await() {
     until "$@"; do sleep 0.01; done
 }
 
+echo 0.0 >uptime
 install lib.sh lib.sh
 stub pg_controldata "cat $ROOT/control"
 PATH=$ROOT/stubs:$PATH

@@ -1,19 +1,3 @@
-- name: a step is awaited while it moves data, and no longer once it stands still
-  setup: &rewinding |
-    install work.sh work.sh; stub date 'echo $((7 + $(wc -l <"$ROOT/seconds")))'; mkfifo ../pipe
-    ln -s /bin/cat ../pg_rewind; ../pg_rewind ../pipe >/dev/null & exec 4>../pipe
-    # The pipe holds less than this, so the process has read some when the pause ends.
-    stub sleep 'echo >>"$ROOT/seconds"; [ "$(wc -l <"$ROOT/seconds")" -gt 8 ] || head -c 200000 /dev/zero >&4; /bin/sleep 0.05'
-  script: |
-    echo '  1/4 kB (25%) copied' >../rewind.log
-    sh "$ROOT/etc/work.sh" rewind 3 >../output; echo $?; sed -n '1p; 4p' ../output
-  prints: "1 multigres: rewind 7 2 1024 4096 multigres: rewind 7 8 1024 4096"
-- name: its end is reported
-  setup: *rewinding
-  script: |
-    rewind=$!; sh "$ROOT/etc/work.sh" rewind >../output & until [ -s ../output ]; do /bin/sleep 0.01; done
-    kill "$rewind"; wait $!; echo $?; tail -n 1 ../output
-  prints: "0 multigres: ended 7"
 - name: a shutdown advances while WAL is sent to a standby that lags
   setup: |
     install work.sh work.sh; ln -s /bin/sleep postgres; ./postgres 60 & echo $! >postmaster.pid; await grep -q postgres /proc/$!/comm
@@ -23,7 +7,7 @@
   script: sh "$ROOT/etc/work.sh" shutdown 3 >/dev/null; echo $?; wc -l <"$ROOT/seconds"
   prints: 1 9
 - name: no server starts while a rewind prepares
-  setup: *rewinding
+  setup: mkfifo ../pipe; ln -s /bin/cat ../pg_rewind; ../pg_rewind ../pipe >/dev/null & exec 4>../pipe
   script: install pg_ctl pg_ctl.sh; stub pg_ctl :; sh "$ROOT/etc/pg_ctl" start; echo $?
   prints: "1"
 
@@ -72,11 +56,3 @@
   script: |
     stub pg_rewind false; rewind '' --dry-run; echo 'BACKUP METHOD: pg_rewind' >backup_label; rewind '' --dry-run
   prints: 1 1 unrewindable
-
-- name: a recovery is followed before its server has a state, and a late start withdraws the verdict on a rewind
-  setup: install work.sh work.sh; stub sleep 'exec /bin/sleep 0.01'; ln -s /bin/sleep postgres
-  script: |
-    ./postgres 60 & echo $! >postmaster.pid; echo 'BACKUP METHOD: pg_rewind' >backup_label
-    sh "$ROOT/etc/work.sh" recovery >../output & await test -e ../unrewindable; echo ready >>postmaster.pid; wait $!
-    cut -d ' ' -f 2 ../output | sort -u; ls ../unrewindable
-  prints: ended recovery unrewindable

@@ -83,6 +83,7 @@ mod tests {
     use serde_json::{from_value, json};
 
     use super::*;
+    use crate::observe::FailedCheck;
 
     const REFUSAL: &str = "echo 'ERROR: [039]: HTTP request failed with 403 (Forbidden):'; \
                            echo '  <Error><Code>AccessDenied</Code></Error>'; exit 39";
@@ -118,7 +119,13 @@ mod tests {
             ])
             .output()
             .unwrap();
-        ((!ended.status.success()).then(|| fs::read_to_string(at("words")).unwrap()), at("put").exists())
+        let why = match FailedCheck::after(NAME, &ended, &fs::read_to_string(at("words")).unwrap_or_default())
+        {
+            Some(FailedCheck::Bucket { why }) => Some(why),
+            _ => None,
+        };
+        assert_eq!(why.is_none(), ended.status.success(), "{ended:?}");
+        (why, at("put").exists())
     }
 
     #[test]

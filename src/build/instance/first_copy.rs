@@ -94,12 +94,16 @@ mod tests {
     use std::process::{Command, Output};
 
     use k8s_openapi::api::core::v1::ConfigMap;
+    use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+    use k8s_openapi::jiff::Timestamp;
     use serde_json::{from_value, json};
     use tempfile::TempDir;
 
     use super::*;
     use crate::build::instance::scripts::beside_library;
     use crate::build::{Build, Environment};
+    use crate::observe::FailedCheck;
+    use crate::status::progress;
 
     /// Replaces pgBackRest, and shortens pauses. `$DURING` runs in the middle of a restore.
     const PROGRAMS: &str = r#"now=0
@@ -203,6 +207,8 @@ mod tests {
             let (volume, output) = run(files, "", advice, "");
             assert_eq!(volume.path().join("data/of-a-new-shard").exists(), stays_new, "{files}");
             assert_eq!((output.status.code(), read(&volume, "words").as_str()), (Some(code), words));
+            let failed = FailedCheck::after(crate::observe::COPY_DATA, &output, &read(&volume, "words"));
+            assert_eq!(failed, (code != 0).then(|| FailedCheck::Copy { why: words.trim().to_owned() }));
         }
         let shard = shard();
         let status: MultiShardStatus = from_value(json!({"initialized": "True"})).unwrap();
@@ -258,11 +264,12 @@ mod tests {
     fn a_copy_shows_its_progress_and_stays_unfinished_after_a_failure_or_a_signal() {
         let signal = "kill -TERM $$; while kill -0 $$; do sleep; done";
         for (end, code) in [(":", 1), (signal, 143)] {
-            let during =
-                format!("until grep -q '^progress 200 800 ' output; do sleep; done; {end}; return 9");
+            let during = format!("until grep -q ' 200 800 ' output; do sleep; done; {end}; return 9");
             let (volume, output) = run("", LISTED, "", &during);
             assert_eq!(output.status.code(), Some(code), "{output:?}");
             assert!(volume.path().join("data/copy-data").exists());
+            let copied = progress::read(&read(&volume, "output"), Time(Timestamp::MIN));
+            assert_eq!(copied.map(|it| (it.bytes, it.total_bytes)), Some((200, 800)));
         }
     }
 }

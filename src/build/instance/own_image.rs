@@ -99,6 +99,7 @@ mod tests {
     use std::process::{Command, Output};
 
     use super::*;
+    use crate::observe::FailedCheck;
 
     fn program(path: &Path, script: &str) {
         fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -225,6 +226,9 @@ mod tests {
             let checked = run(CHECK, directory.path(), path.to_str().unwrap());
             assert_eq!(checked.status.code(), Some(if expected.is_some() { 75 } else { 0 }), "{checked:?}");
             assert_eq!(last_words(directory.path()), expected.unwrap_or_default());
+            let image = |why: &str| FailedCheck::Image { image: "postgres".to_owned(), why: why.to_owned() };
+            let failed = FailedCheck::after("check-image", &checked, &last_words(directory.path()));
+            assert_eq!(failed, expected.map(image));
         }
     }
 }

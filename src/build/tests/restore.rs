@@ -5,6 +5,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
+use crate::build::restore::NO_BACKUPS;
+use crate::status::recovery::Outcome;
+
 const SCRIPT: &str = concat!(
     include_str!("../../pod/jobs/steps.sh"),
     include_str!("../../pod/live/progress.sh"),
@@ -78,7 +81,9 @@ fn run(arguments: &[&str], files: &[(&str, &str)]) -> Ended {
     for (name, text) in defaults.iter().chain(files) {
         fs::write(at(name), text).unwrap();
     }
-    for (name, script) in [("pgbackrest", PGBACKREST), ("psql", PSQL), ("pg_ctl", PG_CTL)] {
+    for (name, script) in
+        [("pgbackrest", PGBACKREST), ("psql", PSQL), ("pg_ctl", PG_CTL), ("stat", "cat room")]
+    {
         program(&at(name), &format!("cd {}\n{script}", directory.path().display()));
     }
     let path = format!("{}:{}", directory.path().display(), std::env::var("PATH").unwrap());
@@ -89,7 +94,8 @@ fn run(arguments: &[&str], files: &[(&str, &str)]) -> Ended {
         .args(["-c", &script, "restore"])
         .args(arguments)
         .envs(settings)
-        .envs([("DATABASE", "orders"), ("SETTINGS_OF_SUPERUSER", "do 'settings'")])
+        .env("NO_BACKUPS", NO_BACKUPS)
+        .envs([("DATABASE", "orders"), ("SETTINGS_OF_SUPERUSER", "do 'settings'"), ("MAY_GROW", "yes")])
         .envs([
             ("LAST_WORDS", at("words")),
             ("POSTGRES_PASSWORD_FILE", at("password")),
@@ -339,5 +345,30 @@ fn problems_of_the_source_repository_are_reported() {
         let ended = run(&["data", "--type=default"], &[("restore", &output)]);
         assert_eq!(ended.code, Some(code), "{output}");
         assert_eq!(ended.last_words.trim(), format!("restore the backup: {expected}"));
+    }
+}
+
+#[test]
+fn a_recovery_reports_an_empty_repository() {
+    // The Job's message is that of its last container, which finds the volume of the first one.
+    let first = run(&["recover"], &[("files", "owner")]);
+    let last = run(&["resume"], &[("data/restore/empty", ""), ("data/restore/result", &first.last_words)]);
+    assert_eq!((first.code, last.code), (Some(0), Some(0)), "{}", last.last_words);
+    assert!(Outcome::read(last.last_words.trim()).is_empty, "{}", last.last_words);
+    // A Job of release 7c464ec2 may still exist.
+    assert!(Outcome::read("the repository is empty").is_empty);
+}
+
+#[test]
+fn a_recovery_asks_for_a_volume_that_has_room_for_its_backup() {
+    let json = r#"[{"error":false,"info":{"repository":{"size":1},"size":2000000},"label":"1F"}]"#;
+    let done = ["recover", "rename", "forget", "adopt"].map(|step| format!("data/restore/{step}.done"));
+    for (room, code, needed_bytes) in [("2500000", 1, Some(3 << 20)), ("2500001", 0, None)] {
+        let mut files = vec![("files", "archive backup"), ("json", json), ("room", room)];
+        files.extend(done.iter().map(|mark| (mark.as_str(), "")));
+        let ended = run(&["recover"], &files);
+        let outcome = Outcome::read(&ended.last_words);
+        assert_eq!((ended.code, outcome.needed_bytes, outcome.is_empty), (Some(code), needed_bytes, false));
+        assert_eq!(Some(outcome.text.as_str()), ended.last_words.lines().next(), "people see no field");
     }
 }

@@ -41,7 +41,7 @@ pub async fn apply(
         superuser::ensure(shard, cx, &seen.password, &seen.pods, wait, has_clients, troubles).await;
     troubles.extend(logins::ensure_monitor(shard, cx, &owner).await);
     keep_instances(shard, cx, &seen.state, decision, wanted);
-    let restore = recovery::plan(shard, cx, growth::reached(shard, cx), wanted).await;
+    let restore = recovery::plan(shard, cx, growth::reached(shard, cx, None), wanted).await;
     let drill = drill::plan(shard, cx, wanted).await;
     shard_map::pass_on(shard, cx, wanted).await;
     reload::hold_unproven(shard, cx, &seen.state, seen.configuration.as_ref(), &mut wanted.manifests).await;

@@ -53,6 +53,8 @@ pub struct RestoreReport {
     pub trouble: Option<Trouble>,
     /// The condition `Recovered`.
     pub recovered: Option<ConditionState>,
+    /// The size of the data volumes that a Job has asked for. `status.grownVolumes` keeps it once the Job is gone.
+    pub needed_bytes: Option<i64>,
 }
 
 /// The Job that restores a shard and its volume, as far as they exist.
@@ -219,7 +221,7 @@ fn not_restored(reason: Reason, message: String, lasting: bool) -> RestoreReport
     RestoreReport {
         condition: Some(ConditionState::new(RESTORED, false, reason, message.clone())),
         trouble: Some(Trouble { reason, message, lasting }),
-        recovered: None,
+        ..RestoreReport::default()
     }
 }
 

@@ -348,8 +348,9 @@ look() {
     check_key
     size=$(backups | tail -n 1 | cut -d ' ' -f 2)
     [ -n "$size" ] || fail 'the repository has files, but no backup can be read. Repair it, or use another location for a new database'
-    room=$(($(stat -f -c '%b * %S' /data)))
-    [ -z "${MAY_GROW:-}" ] || [ "$room" -gt $((size * 5 / 4)) ] || fail "the volume is too small, and grows to $((size * 3 / 2)) bytes"
+    room=$(($(stat -f -c '%b * %S' /data))) needed=$((size * 3 / 2))
+    [ -z "${MAY_GROW:-}" ] || [ "$room" -gt $((size * 5 / 4)) ] ||
+        fail "$(printf '%s\n' "the volume is too small, and grows to $needed bytes" "needs-bytes=$needed")"
 }
 
 # Adds a backup of the new timeline. Instances start from the newest one, and the older ones have the former cohort.

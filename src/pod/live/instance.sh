@@ -80,8 +80,8 @@ watch() {
         show_readiness
         (. "${0%/*}/refresh.sh")
         limit_log
-    done 2>/dev/null
-    echo "PostgreSQL has not answered for $HANG s, so its container ends." >&2
+    done
+    echo "PostgreSQL has not answered for $HANG s, so its container ends."
     end_pgctld
 }
 
@@ -102,6 +102,6 @@ copy_log
 PATH=$SCRIPTS:$PATH "$@" &
 pgctld=$!
 trap 'stop; exit $?' TERM INT
-watch &
-[ -z "${SLOTS_DATABASE:-}" ] || sh "$SCRIPTS/slots.sh" watch &
+log_errors instance watch &
+[ -z "${SLOTS_DATABASE:-}" ] || log_errors slots.sh sh "$SCRIPTS/slots.sh" watch &
 wait "$pgctld"

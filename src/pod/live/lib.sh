@@ -211,6 +211,19 @@ open_log() {
     { read -r program <"/proc/$PPID/comm" && [ "$program" = pgctld ] && command exec 3>>"/proc/$PPID/fd/1"; } || exec 3>/dev/null
 }
 
+# Runs the further arguments, and passes on their errors after the name $1. A loop must not flood the log: within ten minutes,
+# each line appears once, and there are at most 20. A line ends before a password in a connection string.
+log_errors() {
+    (shift && "$@") 2>&1 >&4 4>&- | while IFS= read -r error; do
+        error=${error%%password=*} error=${error%%://*}
+        IFS=. read -r uptime _ </proc/uptime
+        [ "${period:-}" = $((uptime / 600)) ] || period=$((uptime / 600)) logged=$NEWLINE left=20
+        case $left$logged in 0* | *"$NEWLINE$error$NEWLINE"*) continue ;; esac
+        logged=$logged$error$NEWLINE left=$((left - 1))
+        printf '%s: %s\n' "$1" "$error" >&2
+    done
+} 4>&1
+
 # Reports the progress of the step $1 in the background. See `work.sh`.
 report() {
     [ ! -e "${0%/*}/work.sh" ] || CALLER=$$ exec sh "${0%/*}/work.sh" "$1" 3>&- 9>&- &

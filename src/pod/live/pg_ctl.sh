@@ -85,8 +85,12 @@ keep_clients_out() {
     mv "$RULES" "$RULES.open"
     general=$(access_rules /dev/null)
     printf '%s\n' "# start $$" "$general" | sed "s/^\([a-z]*\)  *all  *[^ ]*/\1 all $POOLER_ROLE/" >"$RULES"
+    log_errors pg_ctl await_standby </dev/null >/dev/null &
+}
+
+await_standby() {
     while read -r first <"$RULES" && [ "$first" = "# start $$" ]; do
-        if psql -Xw -h "$SOCKETS" -U "$POOLER_ROLE" -d postgres -c "do '
+        if server_is ready && psql -Xw -h "$SOCKETS" -U "$POOLER_ROLE" -d postgres -c "do '
             declare written pg_lsn := pg_current_wal_flush_lsn();
             begin
               while not exists (select from pg_stat_get_wal_senders() where sync_priority > 0 and flush_lsn >= written) loop
@@ -96,7 +100,7 @@ keep_clients_out() {
             mv "$RULES.open" "$RULES" && pg_ctl reload -D "$PGDATA"
         fi
         sleep 0.3 || :
-    done </dev/null >/dev/null 2>&1 &
+    done
 }
 
 # pgctld gives a shutdown 30 s, and a pooler asks for an immediate one after 10 s. A crash recovery would follow.

@@ -8,7 +8,7 @@ umask 077
 
 # True if the first line of the file $1 is $2.
 says() {
-    IFS= read -r said <"$1" && [ "$said" = "$2" ]
+    [ -e "$1" ] && IFS= read -r said <"$1" && [ "$said" = "$2" ]
 }
 
 # Gives the superusers of a primary the $password of the Secret. No standby can log in until then, so this waits for none.
@@ -47,10 +47,10 @@ refresh_password() {
 refresh_keys() {
     cd -P "$BUCKET_KEYS/..data" || return
     id='' secret='' token='' before='' after=''
-    read -r token <AWS_SESSION_TOKEN
+    [ ! -e AWS_SESSION_TOKEN ] || read -r token <AWS_SESSION_TOKEN
     read -r id <AWS_ACCESS_KEY_ID
     read -r secret <AWS_SECRET_ACCESS_KEY
-    [ -n "$id" ] && [ -n "$secret" ] || return
+    [ -n "$id" ] && [ -n "$secret" ] && [ -e "$BACKUP_SETTINGS" ] || return
     while IFS= read -r line || [ -n "$line" ]; do
         before=$before$line$NEWLINE
         case $line in
@@ -71,7 +71,7 @@ reload_pgbackrest() {
         case $(tr '\0' ' ' <"$process/cmdline") in
         *'pgbackrest server ') [ "$pid" = "$session" ] || kill -HUP "$pid" ;;
         esac
-    done
+    done 2>/dev/null # Processes may end meanwhile.
 }
 
 # Runs the further arguments if the Secret in the directory $1 has another version than the file $2 notes.

@@ -25,9 +25,9 @@ fail() {
 }
 
 lock_settings
-# `pg_ctl` opens it for clients, and nothing else may.
+# Only `pg_ctl` may let clients in again after it has kept them out.
 ! has_line "$RULES" '^# start ' || fail 'it waits for a standby'
-# Its vote measures the time since the last reload.
+# A standby without a primary may be about to vote. `votes.sql` then counts the time from its last reload, so it gets none.
 state=$(ask "select not pg_is_in_recovery() or exists (select from pg_stat_wal_receiver where status = 'streaming')") ||
     fail "$(cat "$SAID")"
 [ "$state" = t ] || fail 'it follows no primary'

@@ -106,7 +106,7 @@ watch() {
     server=$(command -v postgres) && PATH=${server%/*}:$PATH
     reached=0/0
     while sleep 1.5; do
-        step=$(look "$reached") || continue
+        step=$(server_is ready && look "$reached") || continue
         connection=${step#* }
         connection=${connection%  }
         case $step in
@@ -136,5 +136,5 @@ prepare() {
 
 case $1 in
 prepare) prepare ;;
-watch) watch 2>/dev/null ;;
+watch) watch ;;
 esac

@@ -8,7 +8,7 @@
 . "${0%/*}/lib.sh"
 step=$1 patience=${2:-}
 cd / || exit
-exec 2>/dev/null </dev/null
+exec 2>&1 </dev/null
 # Bytes in a second that are more than the log lines of a process that only waits.
 LEAST=16384
 
@@ -50,7 +50,7 @@ measure() {
         case $title in postgres:*' startup'*) note_segment "$process" ;; esac
         # A shutdown waits for these. Their titles end with their positions.
         case $step/$title in shutdown/postgres:*' walsender '*) sent=$sent$title ;; esac
-    done
+    done 2>/dev/null # Processes may end meanwhile.
     # A shutdown ends with the archiving of the last segments.
     [ "$step" != shutdown ] || { set -- "$PGDATA"/pg_wal/archive_status/*.ready && queued=$#; }
 }
@@ -79,27 +79,31 @@ sizes() {
     esac || echo 0 0
 }
 
+follow() {
+    while sleep 1 && is_running; do
+        second=$((second + 1)) place=$reached/$queued/$sent moved_before=$moved wakes_before=$wakes
+        measure
+        { [ "$second" != 1 ] && [ "$step/${server:-}" != recovery/ ]; } || continue
+        if [ "$place" != "$reached/$queued/$sent" ] || [ $((moved - moved_before >= LEAST || (wakes_before && wakes > wakes_before))) = 1 ]; then
+            advanced=$second
+        fi
+        [ "$reached" = 0 ] || [ "${first:=$reached}" -le "$reached" ] || first=$reached
+        still=$((second - advanced))
+        [ -z "$patience" ] || [ "$still" -lt "$patience" ] || exit 1
+        [ $((second % (still < 10 ? 2 : 10))) = 0 ] || continue
+        # On busy cores, a round takes more than a second.
+        now=$(date +%s) || continue
+        : "${began:=$((now - second))}"
+        [ "$advanced" = "$told" ] || told=$advanced elapsed=$((now - began))
+        echo "multigres: $step $began $elapsed $(sizes)"
+        { [ "$step" = recovery ] && (is_rewound && is_restoring); } || continue
+        is_after_rewind=yes
+        [ "$still" -lt 30 ] || give_up_rewinding 'the rewound data does not get the WAL that it needs to start'
+    done
+    [ -z "${began:-}" ] || echo "multigres: ended $began"
+    [ -z "${is_after_rewind:-}" ] || ! server_is ready || rm -f "$UNREWINDABLE"
+}
+
 second=0 advanced=0 told=0 elapsed=0 reached=0 queued=0 moved=0 wakes=0 sent=
 [ "$step" != shutdown ] || is_running || exit 0
-while sleep 1 && is_running; do
-    second=$((second + 1)) place=$reached/$queued/$sent moved_before=$moved wakes_before=$wakes
-    measure
-    { [ "$second" != 1 ] && [ "$step/${server:-}" != recovery/ ]; } || continue
-    if [ "$place" != "$reached/$queued/$sent" ] || [ $((moved - moved_before >= LEAST || (wakes_before && wakes > wakes_before))) = 1 ]; then
-        advanced=$second
-    fi
-    [ "$reached" = 0 ] || [ "${first:=$reached}" -le "$reached" ] || first=$reached
-    still=$((second - advanced))
-    [ -z "$patience" ] || [ "$still" -lt "$patience" ] || exit 1
-    [ $((second % (still < 10 ? 2 : 10))) = 0 ] || continue
-    # On busy cores, a round takes more than a second.
-    now=$(date +%s) || continue
-    : "${began:=$((now - second))}"
-    [ "$advanced" = "$told" ] || told=$advanced elapsed=$((now - began))
-    echo "multigres: $step $began $elapsed $(sizes)"
-    { [ "$step" = recovery ] && (is_rewound && is_restoring); } || continue
-    is_after_rewind=yes
-    [ "$still" -lt 30 ] || give_up_rewinding 'the rewound data does not get the WAL that it needs to start'
-done
-[ -z "${began:-}" ] || echo "multigres: ended $began"
-[ -z "${is_after_rewind:-}" ] || ! server_is ready || rm -f "$UNREWINDABLE"
+if [ -n "$patience" ]; then follow; else log_errors work.sh follow; fi

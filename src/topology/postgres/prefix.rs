@@ -27,17 +27,26 @@ fn verdict(result: &str) -> Result<Option<String>, Error> {
 
 #[cfg(test)]
 mod tests {
+    use std::process::Command;
+
     use super::*;
 
     #[test]
     fn only_a_script_that_has_succeeded_confirms_the_owner() {
-        for (result, expected) in [
-            ("0\n", Some(None)),
-            ("a warning\nit is marked\n3\n", Some(Some("it is marked"))),
-            ("its bucket cannot be read\n1\n", None),
-            ("", None),
-        ] {
-            assert_eq!(verdict(result).ok().as_ref().map(Option::as_deref), expected, "{result}");
-        }
+        let script = bucket_mark::for_primary(&Owner::new("ns", "c", "1"), None);
+        let after = |pgbackrest: &str| {
+            let command = format!("pgbackrest() {{ {pgbackrest}; }}; (\n{script}\n) 2>&1; echo $?");
+            let output = Command::new("sh")
+                .args(["-c", &command])
+                .env("PGBACKREST_REPO1_PATH", "/p")
+                .output()
+                .unwrap();
+            verdict(str::from_utf8(&output.stdout).unwrap())
+        };
+        assert_eq!(after("echo ns_c_1").unwrap(), None);
+        let advice = after("echo a warning >&2; echo other_c_1").unwrap().unwrap();
+        assert!(advice.contains("other_c_1") && !advice.contains("a warning"), "{advice}");
+        assert!(after("false").unwrap_err().to_string().contains("its bucket cannot be read"));
+        assert!(verdict("").is_err());
     }
 }

@@ -15,11 +15,12 @@ use multigres_planner::Reason;
 use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
 
 use crate::build::job::REQUEST;
-use crate::build::restore::{NO_BACKUPS, recovery};
+use crate::build::restore::recovery;
 use crate::controllers::child::secrets::other_shards;
 use crate::controllers::child::wanted::Wanted;
 use crate::controllers::shard::Context;
 use crate::controllers::shard::restore::{self, Attempt, RestoreReport};
+use crate::status::recovery::Outcome;
 use crate::status::{ConditionState, Trouble};
 
 /// Time after which a failed Job is repeated.
@@ -46,13 +47,6 @@ pub fn recorded(shard: &MultiShard) -> Option<ConditionState> {
         reason,
         condition(shard)?.message.clone(),
     ))
-}
-
-/// The size of a volume for the backup, if the Job has asked for one.
-pub fn needed_bytes(shard: &MultiShard) -> Option<i64> {
-    let bytes: i64 =
-        condition(shard)?.message.split_once("and grows to ")?.1.split(' ').next()?.parse().ok()?;
-    Some(((bytes >> 20) + 1) << 20)
 }
 
 /// Holds back the pods of a shard until it has its data: from its own backups, or else from those of `restoreFrom`. `sizes`
@@ -101,7 +95,8 @@ async fn of_own(
     if matches!(step, RestoreStep::Create | RestoreStep::Await) {
         wanted.manifests.extend(attempt.missing(objects));
     }
-    let output = attempt.message(cx).await;
+    let output = attempt.message(cx).await.as_deref().map(Outcome::read);
+    let needed_bytes = output.as_ref().and_then(|output| output.needed_bytes);
     // Without its message, not even a Job that has succeeded says anything.
     let ended = situation.job.and_then(|(run, _)| run.ended);
     let is_repeated =
@@ -110,7 +105,7 @@ async fn of_own(
         wanted.kept.extend([attempt.claim].into_iter().chain((!is_repeated).then_some(attempt.job)));
     }
     let (condition, trouble) = match (step, output) {
-        (RestoreStep::Start, Some(output)) if output == NO_BACKUPS => {
+        (RestoreStep::Start, Some(output)) if output.is_empty => {
             let empty = ConditionState::new(RECOVERED, false, Reason::NoBackups, EMPTY);
             match objection(shard, cx) {
                 // The other shards need the stored condition, which no pass would write once there are volumes.
@@ -119,18 +114,13 @@ async fn of_own(
             }
         }
         // The scripts of the pods depend on the stored condition.
-        (RestoreStep::Start, Some(output)) => (
-            ConditionState::new(
-                RECOVERED,
-                true,
-                Reason::Restored,
-                format!("Came back from its own {output}"),
-            ),
+        (RestoreStep::Start, Some(Outcome { text, .. })) => (
+            ConditionState::new(RECOVERED, true, Reason::Restored, format!("Came back from its own {text}")),
             about_to_start(),
         ),
-        (RestoreStep::Fail, Some(why)) => waiting(Trouble::lasting(
+        (RestoreStep::Fail, Some(Outcome { text, .. })) => waiting(Trouble::lasting(
             Reason::RestoreFailed,
-            format!("The database waits for its backups, and tries again twice a minute: {why}."),
+            format!("The database waits for its backups, and tries again twice a minute: {text}."),
         )),
         (_, output) => {
             waiting(match condition(shard).filter(|_| reason(shard) == Some(Reason::RestoreFailed)) {
@@ -139,13 +129,13 @@ async fn of_own(
                     Reason::Restoring,
                     format!(
                         "Job {name} looks for backups, and restores them.{}",
-                        output.map(|it| format!(" {it}")).unwrap_or_default()
+                        output.map(|it| format!(" {}", it.text)).unwrap_or_default()
                     ),
                 ),
             })
         }
     };
-    Break(RestoreReport { recovered: Some(condition), trouble: Some(trouble), condition: None })
+    Break(RestoreReport { recovered: Some(condition), trouble: Some(trouble), condition: None, needed_bytes })
 }
 
 /// True if a new shard has only data volumes that are being deleted.
@@ -208,9 +198,8 @@ mod tests {
         let time = format!("2026-11-30T02:{minute:02}:00Z");
         shard.spec.table_group = group.to_owned();
         shard.metadata.creation_timestamp = serde_json::from_value(json!(time)).unwrap();
-        let message = "the volume is too small, and grows to 3000000 bytes.";
         let said = reason.map(|reason| {
-            json!({"type": RECOVERED, "status": "False", "reason": reason, "message": message, "lastTransitionTime": time})
+            json!({"type": RECOVERED, "status": "False", "reason": reason, "message": "", "lastTransitionTime": time})
         });
         shard.status = serde_json::from_value(json!({"conditions": Vec::from_iter(said)})).unwrap();
         shard
@@ -231,11 +220,5 @@ mod tests {
             let found = objection_among(&shard("a", 30, None), others.iter());
             assert_eq!(found.as_ref().map(|trouble| trouble.lasting), expected, "{found:?}");
         }
-    }
-
-    #[test]
-    fn a_job_can_ask_for_a_larger_volume() {
-        assert_eq!(needed_bytes(&shard("a", 0, Some("RestoreFailed"))), Some(3 << 20));
-        assert_eq!(needed_bytes(&shard("a", 0, None)), None);
     }
 }

@@ -13,8 +13,7 @@ use multigres_planner::shard::ShardState;
 
 use crate::build::{data_claim, data_claim_name};
 use crate::controllers::child::volumes;
-use crate::controllers::shard::Context;
-use crate::controllers::shard::restore::{self, recovery};
+use crate::controllers::shard::{Context, restore};
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -89,8 +88,8 @@ fn size_of(shard: &MultiShard, pool: &ShardPool) -> Option<i64> {
     bytes(data_claim(pool, shard.status.as_ref()).resources.requests.storage.as_ref())
 }
 
-/// The sizes that the pools have reached: those of their claims, or of the source of a restore.
-pub fn reached(shard: &MultiShard, cx: &Context) -> BTreeMap<String, Quantity> {
+/// The sizes that the pools have reached: those of their claims, of the source of a restore, or `needed` by a Job.
+pub fn reached(shard: &MultiShard, cx: &Context, needed: Option<i64>) -> BTreeMap<String, Quantity> {
     let mut sizes = shard.status.as_ref().map(|status| status.grown_volumes.clone()).unwrap_or_default();
     sizes.retain(|name, _| shard.spec.pools.iter().any(|pool| pool.name == *name));
     for pool in &shard.spec.pools {
@@ -103,11 +102,8 @@ pub fn reached(shard: &MultiShard, cx: &Context) -> BTreeMap<String, Quantity> {
         let of_source =
             source(shard, cx).and_then(|it| it.spec.pools.iter().filter_map(|pool| size_of(&it, pool)).max());
         let known = bytes(sizes.get(&pool.name)).max(bytes(template.resources.requests.storage.as_ref()));
-        if let Some(size) = own
-            .max(of_source)
-            .max(recovery::needed_bytes(shard))
-            .map(|size| size.min(limit))
-            .filter(|size| Some(*size) > known)
+        if let Some(size) =
+            own.max(of_source).max(needed).map(|size| size.min(limit)).filter(|size| Some(*size) > known)
         {
             sizes.insert(pool.name.clone(), quantity(size));
         }
@@ -116,7 +112,7 @@ pub fn reached(shard: &MultiShard, cx: &Context) -> BTreeMap<String, Quantity> {
 }
 
 /// Requests larger volumes where they are needed. This needs neither a primary nor a window.
-pub async fn keep_up(shard: &MultiShard, cx: &Context, state: &ShardState) -> Growth {
+pub async fn keep_up(shard: &MultiShard, cx: &Context, state: &ShardState, needed: Option<i64>) -> Growth {
     let readings = cx.memory.with(shard, |known| known.volumes.readings.clone());
     let of_pod = |pod: String| {
         let template = &shard.spec.place_of(&pod)?.0.data_volume_claim_template;
@@ -145,7 +141,7 @@ pub async fn keep_up(shard: &MultiShard, cx: &Context, state: &ShardState) -> Gr
     }
     let may_grow =
         !shard.spec.paused && trouble.is_none() && data.iter().any(|claim| claim.capacity < claim.limit);
-    Growth { reached: reached(shard, cx), may_grow, trouble }
+    Growth { reached: reached(shard, cx, needed), may_grow, trouble }
 }
 
 #[cfg(test)]

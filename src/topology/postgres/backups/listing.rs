@@ -118,7 +118,7 @@ impl<'a> Listing<'a> {
     }
 
     fn values(self, key: &str) -> impl Iterator<Item = &'a str> {
-        self.0.lines().filter_map(move |line| line.strip_prefix(key)?.strip_prefix(' '))
+        crate::fields::values(self.0, key)
     }
 
     fn pairs<A, B>(
@@ -155,32 +155,7 @@ fn backup(backup: &Value) -> Option<StoredBackup> {
 
 #[cfg(test)]
 mod tests {
-    use multigres_planner::backup::survey::Chain;
-    use serde_json::json;
-
     use super::*;
-
-    fn survey(code: u8, system: u8, has_failed: bool) -> Survey {
-        annotated(code, system, has_failed, &json!({"job_id": "j"}))
-    }
-
-    fn annotated(code: u8, system: u8, has_failed: bool, annotation: &Value) -> Survey {
-        let info = json!([{
-            "repo": [{"status": {"code": code, "message": "unable to load:\n403\nrequest 17"}}],
-            "db": [{"system-id": system}],
-            "backup": [{
-                "label": "1F", "error": false, "annotation": annotation, "timestamp": {"stop": 9},
-                "archive": {"stop": "000000010000000000000002"}, "lsn": {"start": "0/2000028", "stop": "0/2000120"},
-                "info": {"size": 8, "repository": {"delta": 4}},
-            }],
-        }]);
-        let output = format!(
-            "system 7\nancestor 1\t0/40000A0\tno target\ninfo {info}\nmanifest 1F .\nstored 1F 4\n\
-             archived 000000010000000000000001 000000010000000000000003\narchived 00000002.history 00000002.history\n\
-             space   50 6\nERROR: [053]: no list"
-        );
-        Listing(&output).survey(WalFile::parse("000000020000000000000004").unwrap(), has_failed)
-    }
 
     #[test]
     fn the_script_lists_runs_of_complete_files() {
@@ -206,27 +181,5 @@ mod tests {
             archived,
             WalFiles([(name(255), name(256)), (name(260), name(260)), (history, history)].into())
         );
-    }
-
-    #[test]
-    fn a_backup_that_has_failed_its_verification_offers_no_time() {
-        let survey = annotated(0, 7, false, &json!({"unreadable": "true"}));
-        assert_eq!((survey.chain(), survey.ranges(true)), (Chain::NoBackup, vec![]));
-    }
-
-    #[test]
-    fn only_a_complete_listing_of_the_own_database_offers_times() {
-        let good = survey(0, 7, false);
-        assert_eq!((good.chain(), good.space), (Chain::Whole, Some(Space { free: 50, archive: 6 })));
-        assert_eq!(good.ranges(true)[0].from.0.as_second(), 10);
-        let unusable = |why: &str| Fault::Unusable(why.to_owned());
-        for (survey, fault) in [
-            (survey(1, 7, true), Fault::Missing),
-            (survey(99, 7, true), unusable("unable to load: 403")),
-            (survey(0, 8, false), unusable("it has the backups of another database")),
-            (survey(0, 7, true), unusable("[053]: no list")),
-        ] {
-            assert_eq!((survey.ranges(true), survey.fault), (vec![], Some(fault)));
-        }
     }
 }

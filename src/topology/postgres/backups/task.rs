@@ -101,7 +101,11 @@ mod tests {
     use std::path::Path;
     use std::process::Command;
 
+    use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+    use k8s_openapi::jiff::Timestamp;
+
     use super::*;
+    use crate::status::progress;
 
     fn control(verb: &str, directory: &Path, id: &str, rest: &[&str]) -> Run<String> {
         let rest: Vec<String> = rest.iter().map(|word| (*word).to_owned()).collect();
@@ -144,7 +148,8 @@ mod tests {
             "echo $$ >own; echo 'backup file x (8KB, 8.50%) checksum' >log; echo 2000 0 >copying; sleep 60";
         control("start", directory.path(), "a", &[script]);
         eventually(|| {
-            matches!(look("a"), Run::Running(text) if text.starts_with("progress 170 2000 ")).then_some(())
+            let Run::Running(text) = look("a") else { return None };
+            progress::read(&text, Time(Timestamp::MIN)).filter(|it| (it.bytes, it.total_bytes) == (170, 2000))
         });
         let process = std::fs::read_to_string(directory.path().join("own")).unwrap();
         assert_eq!([look("b"), look("a")], [Run::Absent, Run::Absent]);
