@@ -328,7 +328,8 @@ fn selector(manifest: &Manifest) -> String {
     manifest.match_labels().map(equal).collect::<Vec<_>>().join(",")
 }
 
-fn unreachable(object: impl std::fmt::Display, error: &kube::Error) -> Trouble {
+/// The problem of a call about an object that the API server has not answered.
+pub fn unreachable(object: impl std::fmt::Display, error: &kube::Error) -> Trouble {
     Trouble::passing(Reason::ApiServerUnreachable, format!("{object}: {}", api_error::message(error)))
 }
 

@@ -167,16 +167,16 @@ impl Inspector<'_> {
             let is_primary = roles.primary.as_ref() == Some(pod);
             match finding {
                 Some(Finding::NoDatabase) => is_dropped |= is_primary || roles.primary.is_none(),
-                Some(Finding::Answer(mut answer)) => {
+                Some(Finding::Answer(answer, position)) => {
                     if let Err(error) = settings::repair(self, pod, &member.id, &answer).await {
                         tracing::warn!(%error, pod, "its settings were not repaired");
                     }
                     let poolers = roles.members.values().map(|member| &member.id);
                     answers
                         .push((answer.is_primary, answer.lacks_rule(known.filter(|_| is_primary), poolers)));
-                    has_news |= space::measure(shard, cx, global, (pod, &member.id), &answer).await;
-                    // The WAL position always changes. Clear it, so that it triggers no reconciliation.
-                    answer.position = 0;
+                    has_news |=
+                        space::measure(shard, cx, global, (pod, &member.id), position, answer.is_primary)
+                            .await;
                     results.answers.insert(pod.clone(), answer);
                 }
                 None => {}

@@ -11,7 +11,6 @@ use super::inspection::reload;
 use super::logins::{self, superuser};
 use super::observe::Seen;
 use super::restore::{self, RestoreReport, drill, recovery};
-use super::volumes::growth;
 use super::{Context, backups, import};
 use crate::apply::OwnerReference;
 use crate::build::{bucket_mark, disruption_budget, first_copy};
@@ -41,7 +40,7 @@ pub async fn apply(
         superuser::ensure(shard, cx, &seen.password, &seen.pods, wait, has_clients, troubles).await;
     troubles.extend(logins::ensure_monitor(shard, cx, &owner).await);
     keep_instances(shard, cx, &seen.state, decision, wanted);
-    let restore = recovery::plan(shard, cx, growth::reached(shard, cx, None), wanted).await;
+    let restore = recovery::plan(shard, cx, seen.sizes.clone(), wanted).await;
     let drill = drill::plan(shard, cx, wanted).await;
     shard_map::pass_on(shard, cx, wanted).await;
     reload::hold_unproven(shard, cx, &seen.state, seen.configuration.as_ref(), &mut wanted.manifests).await;

@@ -2,9 +2,11 @@
 
 mod instances;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use multigres_crds::kind::StoredObject;
+use multigres_crds::quantity::Quantity;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_crds::{defaults, labels};
@@ -15,7 +17,7 @@ use self::instances::Instances;
 use super::inspection::slots::{self, Slots};
 use super::instances::{Task, long_steps};
 use super::logins::superuser::{self, Review};
-use super::volumes::space;
+use super::volumes::{growth, space};
 use super::{Context, backups, import};
 use crate::build::Manifest;
 use crate::build::reload::Configuration;
@@ -32,6 +34,8 @@ pub struct Seen {
     pub slots: Option<Slots>,
     /// The configuration that the spec asks for, if the instances can reload one.
     pub configuration: Option<Configuration>,
+    /// The sizes that the volumes of the pools have reached.
+    pub sizes: BTreeMap<String, Quantity>,
     /// The pods with the labels of the shard, as they were read for `state`.
     pub pods: Vec<(ObjectKey, Observed)>,
     /// The moment before the poolers were asked for their roles.
@@ -95,7 +99,17 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     facts.unread_logs = long_steps::unread_logs(shard, cx, &state);
     facts.are_slots_unknown = shard.spec.has_slot_failover() && slots.is_none();
     facts.missing_slots = slots.as_ref().map(|slots| slots.missing.clone()).unwrap_or_default();
-    Seen { state, facts, slots, configuration, pods: labeled, asked, password, rewritten }
+    Seen {
+        state,
+        facts,
+        slots,
+        configuration,
+        sizes: growth::reached(shard, cx),
+        pods: labeled,
+        asked,
+        password,
+        rewritten,
+    }
 }
 
 /// True if an instance would otherwise keep its certificate until it expires.

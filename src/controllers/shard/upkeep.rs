@@ -35,12 +35,12 @@ pub async fn of_database(
     shard: &MultiShard,
     cx: &Context,
     pass: &mut Pass<'_>,
-    Seen { state, facts, .. }: &Seen,
+    Seen { state, facts, sizes, .. }: &Seen,
     decision: &Decision,
     (restore, import): (RestoreReport, Option<ImportStatus>),
 ) -> Done {
     gateway_connections::announce(shard, cx, &state.roles).await;
-    let growth = growth::keep_up(shard, cx, state, restore.needed_bytes).await;
+    let growth = growth::keep_up(shard, cx, state, sizes.clone(), restore.needed_bytes).await;
     reserve::keep_free(shard, cx, state).await;
     act::deregister(shard, cx, state, &decision.departures).await;
     pass.result.troubles.extend(register_poolers(shard, cx, &decision.unregistered).await.err());

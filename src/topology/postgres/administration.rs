@@ -7,6 +7,7 @@ use multigres_planner::roles::PoolerId;
 use multigres_planner::settings::STANDBYS;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::TRANSACTION;
 use crate::topology::consensus::cohort::CohortLeader;
@@ -26,8 +27,8 @@ const RULE: &str = "select (select pg_catalog.json_build_array(coordinator_term,
 pub enum Finding {
     /// PostgreSQL runs, but does not have the main database.
     NoDatabase,
-    /// PostgreSQL has answered.
-    Answer(Inspection),
+    /// PostgreSQL has answered. The number is its WAL position, which always changes, unlike the state.
+    Answer(Inspection, i64),
 }
 
 /// The state of an instance. See `inspection.sql`.
@@ -48,8 +49,6 @@ pub struct Inspection {
     pub is_open: bool,
     /// The digest of the loaded parameters and `pg_hba` rules. None if the instance cannot reload them.
     pub configuration: Option<String>,
-    /// The WAL position in bytes: written on a primary, replayed on a standby.
-    pub position: i64,
     /// Names of its logical slots.
     pub logical_slots: Vec<String>,
     /// The usable slots with the option `failover`. On a standby, only finished copies count.
@@ -101,11 +100,12 @@ impl Access {
                 return error.why().contains(&dropped).then_some(Finding::NoDatabase);
             }
         };
-        let mut found: Inspection = serde_json::from_str(&answer).ok()?;
+        let answer: Value = serde_json::from_str(&answer).ok()?;
+        let mut found = Inspection::deserialize(&answer).ok()?;
         if found.is_primary && found.has_tables {
             found.rule = serde_json::from_str(&sql::ask(&pooler, RULE).await.ok()?).ok();
         }
-        Some(Finding::Answer(found))
+        Some(Finding::Answer(found, answer["position"].as_i64()?))
     }
 
     /// Runs statements of `ALTER SYSTEM` on an instance, and makes them take effect.

@@ -274,10 +274,10 @@ async fn a_pool_shrinks_only_once_the_consensus_is_back() {
         assert_eq!(progress(), (Some(3), 0));
         let healthy = json!({
             "stored": {}, "kept_standbys": "", "includes_kept": true, "is_archiving": true, "is_primary": false,
-            "is_paused": false, "is_open": true, "position": 0, "logical_slots": [], "failover_slots": [],
+            "is_paused": false, "is_open": true, "logical_slots": [], "failover_slots": [],
             "left_slots": [], "has_tables": true,
         });
-        instances.state.lock().finding = Some(Finding::Answer(serde_json::from_value(healthy).unwrap()));
+        instances.state.lock().finding = Some(Finding::Answer(serde_json::from_value(healthy).unwrap(), 0));
         sleep(SETTLING).await;
         assert_eq!(progress(), (Some(2), 1));
     };

@@ -88,31 +88,43 @@ fn size_of(shard: &MultiShard, pool: &ShardPool) -> Option<i64> {
     bytes(data_claim(pool, shard.status.as_ref()).resources.requests.storage.as_ref())
 }
 
-/// The sizes that the pools have reached: those of their claims, of the source of a restore, or `needed` by a Job.
-pub fn reached(shard: &MultiShard, cx: &Context, needed: Option<i64>) -> BTreeMap<String, Quantity> {
+/// The sizes that the pools have reached: those of their claims, or of the source of a restore.
+pub fn reached(shard: &MultiShard, cx: &Context) -> BTreeMap<String, Quantity> {
     let mut sizes = shard.status.as_ref().map(|status| status.grown_volumes.clone()).unwrap_or_default();
     sizes.retain(|name, _| shard.spec.pools.iter().any(|pool| pool.name == *name));
+    let of_source =
+        source(shard, cx).and_then(|it| it.spec.pools.iter().filter_map(|pool| size_of(&it, pool)).max());
     for pool in &shard.spec.pools {
-        let template = &pool.data_volume_claim_template;
-        let Some(limit) = bytes(template.grow_up_to.as_ref()) else { continue };
-        let set = shard.spec.names().pool(&pool.name);
+        let (set, template) = (shard.spec.names().pool(&pool.name), &pool.data_volume_claim_template);
         let claims = (0..pool.replicas)
             .filter_map(|at| claim(shard, cx, data_claim_name(&names::instance(&set, at)), template));
-        let own = claims.map(|claim| claim.capacity.min(claim.requested)).min();
-        let of_source =
-            source(shard, cx).and_then(|it| it.spec.pools.iter().filter_map(|pool| size_of(&it, pool)).max());
-        let known = bytes(sizes.get(&pool.name)).max(bytes(template.resources.requests.storage.as_ref()));
-        if let Some(size) =
-            own.max(of_source).max(needed).map(|size| size.min(limit)).filter(|size| Some(*size) > known)
-        {
-            sizes.insert(pool.name.clone(), quantity(size));
-        }
+        raise(&mut sizes, pool, claims.map(|claim| claim.capacity.min(claim.requested)).min().max(of_source));
     }
     sizes
 }
 
-/// Requests larger volumes where they are needed. This needs neither a primary nor a window.
-pub async fn keep_up(shard: &MultiShard, cx: &Context, state: &ShardState, needed: Option<i64>) -> Growth {
+/// Raises the size of a pool to `wanted`, within its limit.
+fn raise(sizes: &mut BTreeMap<String, Quantity>, pool: &ShardPool, wanted: Option<i64>) {
+    let template = &pool.data_volume_claim_template;
+    let known = bytes(sizes.get(&pool.name)).max(bytes(template.resources.requests.storage.as_ref()));
+    // None is the least value, so nothing grows without a wanted size or without a limit.
+    if let Some(size) = wanted.min(bytes(template.grow_up_to.as_ref())).filter(|size| Some(*size) > known) {
+        sizes.insert(pool.name.clone(), quantity(size));
+    }
+}
+
+/// Requests larger volumes where they are needed. This needs neither a primary nor a window. `reached` has the sizes of the
+/// pools, and `needed` is the size that a Job asks for.
+pub async fn keep_up(
+    shard: &MultiShard,
+    cx: &Context,
+    state: &ShardState,
+    mut reached: BTreeMap<String, Quantity>,
+    needed: Option<i64>,
+) -> Growth {
+    for pool in &shard.spec.pools {
+        raise(&mut reached, pool, needed);
+    }
     let readings = cx.memory.with(shard, |known| known.volumes.readings.clone());
     let of_pod = |pod: String| {
         let template = &shard.spec.place_of(&pod)?.0.data_volume_claim_template;
@@ -141,7 +153,7 @@ pub async fn keep_up(shard: &MultiShard, cx: &Context, state: &ShardState, neede
     }
     let may_grow =
         !shard.spec.paused && trouble.is_none() && data.iter().any(|claim| claim.capacity < claim.limit);
-    Growth { reached: reached(shard, cx, needed), may_grow, trouble }
+    Growth { reached, may_grow, trouble }
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use multigres_planner::{Moment, Reason};
 use crate::controllers::shard::Context;
 use crate::status::Trouble;
 use crate::status::space::Usage;
-use crate::topology::{Access, HiddenFault, Inspection, Measurement, PoolerId};
+use crate::topology::{Access, HiddenFault, Measurement, PoolerId};
 
 /// Longest time between two measurements. One is due earlier after as much WAL as a hundredth of the volume.
 const INTERVAL: Duration = Duration::from_mins(1);
@@ -48,7 +48,8 @@ pub async fn measure(
     cx: &Context,
     global: &Access,
     (pod, id): (&str, &PoolerId),
-    &Inspection { position, is_primary, .. }: &Inspection,
+    position: i64,
+    is_primary: bool,
 ) -> bool {
     let (last, now) =
         (cx.memory.with(shard, |known| known.volumes.readings.get(pod).cloned()), cx.clock.moment());

@@ -12,7 +12,6 @@ use multigres_planner::shard::Password;
 
 use super::change::{self, Change};
 use super::memory;
-use crate::api_error;
 use crate::build::{Build, Manifest};
 use crate::controllers::child::secrets::{may_exist, other_shards, read, secrets_digest};
 use crate::controllers::child::volumes;
@@ -244,11 +243,6 @@ async fn has_unlabeled_volumes(shard: &MultiShard, cx: &Context) -> Result<bool,
     let manifests: Vec<Manifest> = shards.flat_map(|shard| shard.build(&cx.environment)).collect();
     let api: Api<PersistentVolumeClaim> = Api::namespaced(cx.client.clone(), namespace);
     let found = api.list_metadata(&ListParams::default()).await;
-    let found = found.map_err(|error| unreachable("the volume claims", &error))?;
+    let found = found.map_err(|error| volumes::unreachable("the volume claims cannot be listed", &error))?;
     Ok(found.iter().any(|claim| volumes::is_made_by(&manifests, &claim.name_any())))
-}
-
-fn unreachable(what: &str, error: &kube::Error) -> Trouble {
-    let message = format!("{what} cannot be listed: {}", api_error::message(error));
-    Trouble::passing(Reason::ApiServerUnreachable, message)
 }
