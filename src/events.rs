@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::Client;
 use kube::runtime::events::{Event, EventType, Recorder, Reporter};
+use kube::{Client, Resource};
 use parking_lot::Mutex;
 use strum::{EnumIter, EnumMessage, IntoStaticStr};
 use tokio::time::Instant;
@@ -167,22 +167,28 @@ impl Events {
 
     /// Publishes a normal Event that is not merged with later ones. So nothing is kept of it, which would take 4 KB for
     /// each of many new clusters.
-    pub async fn once(&self, about: &ObjectReference, reason: EventReason, note: String) {
+    pub async fn once(&self, about: &impl Resource<DynamicType = ()>, reason: EventReason, note: String) {
         Self::new(self.client.clone()).normal(about, reason, note).await;
     }
 
     /// Publishes a normal Event.
-    pub async fn normal(&self, about: &ObjectReference, reason: EventReason, note: String) {
+    pub async fn normal(&self, about: &impl Resource<DynamicType = ()>, reason: EventReason, note: String) {
         self.publish(EventType::Normal, about, None, reason.as_str(), note).await;
     }
 
     /// Publishes a normal Event about one pod of an object.
-    pub async fn of_pod(&self, about: &ObjectReference, pod: &str, reason: EventReason, note: String) {
+    pub async fn of_pod(
+        &self,
+        about: &impl Resource<DynamicType = ()>,
+        pod: &str,
+        reason: EventReason,
+        note: String,
+    ) {
         let pod = ObjectReference {
             api_version: Some("v1".to_owned()),
             kind: Some("Pod".to_owned()),
             name: Some(pod.to_owned()),
-            namespace: about.namespace.clone(),
+            namespace: about.meta().namespace.clone(),
             ..ObjectReference::default()
         };
         self.publish(EventType::Normal, about, Some(pod), reason.as_str(), note).await;
@@ -193,7 +199,7 @@ impl Events {
     pub async fn with(
         &self,
         type_: EventType,
-        about: &ObjectReference,
+        about: &impl Resource<DynamicType = ()>,
         other: ObjectReference,
         reason: EventReason,
         note: String,
@@ -202,12 +208,12 @@ impl Events {
     }
 
     /// Publishes a warning.
-    pub async fn warning(&self, about: &ObjectReference, reason: EventReason, note: String) {
+    pub async fn warning(&self, about: &impl Resource<DynamicType = ()>, reason: EventReason, note: String) {
         self.publish(EventType::Warning, about, None, reason.as_str(), note).await;
     }
 
     /// Publishes a warning with the reason and the message of a condition.
-    pub async fn about_condition(&self, about: &ObjectReference, condition: &Condition) {
+    pub async fn about_condition(&self, about: &impl Resource<DynamicType = ()>, condition: &Condition) {
         let reason = condition.reason.as_str();
         self.publish(EventType::Warning, about, None, reason, condition.message.clone()).await;
     }
@@ -238,12 +244,12 @@ impl Events {
     async fn publish(
         &self,
         type_: EventType,
-        about: &ObjectReference,
+        about: &impl Resource<DynamicType = ()>,
         secondary: Option<ObjectReference>,
         reason: &str,
         note: String,
     ) {
-        let other = secondary.as_ref().map(|other| &other.name);
+        let (about, other) = (about.object_ref(&()), secondary.as_ref().map(|other| &other.name));
         let (recorder, note) = self.recorder(format!("{:?} {other:?} {reason}", about.uid), note);
         let note: String = note.chars().take(1000).collect();
         let event = Event {
@@ -254,7 +260,7 @@ impl Events {
             action: reason.to_owned(),
             secondary,
         };
-        if let Err(error) = recorder.publish(&event, about).await {
+        if let Err(error) = recorder.publish(&event, &about).await {
             if api_error::is_namespace_terminating(&error) {
                 return;
             }

@@ -16,9 +16,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use kube::ResourceExt;
 use kube::runtime::reflector::ObjectRef;
 use kube::runtime::watcher::Event;
-use kube::{Resource, ResourceExt};
 use multigres_certs::PeerSecrets;
 use multigres_crds::kind::{ChildKind, Kind, StoredObject};
 use multigres_crds::resolve::{self, ChildType, Children};
@@ -261,7 +261,7 @@ async fn release_or_delete(
         (EventReason::Released, note, cx.applier.release(&resource, key, uid).await)
     };
     result.map_err(|error| Trouble::from(&error))?;
-    cx.events.once(&cluster.object_ref(&()), reason, note).await;
+    cx.events.once(cluster, reason, note).await;
     Ok(())
 }
 

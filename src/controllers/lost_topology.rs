@@ -2,7 +2,6 @@
 //! changes of a new etcd (Multigres v0.1.0). So the operator registers the poolers, whose databases keep running, and
 //! restarts the gateways and orchestrators.
 
-use kube::Resource;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiCell, MultiOrch, MultiShard};
@@ -34,7 +33,7 @@ pub async fn register_poolers(shard: &MultiShard, cx: &Context, pods: &[String])
             Ok(true) => {
                 let note =
                     format!("The topology had lost the pooler of pod {pod}, which is registered again");
-                cx.events.warning(&shard.object_ref(&()), EventReason::PoolerRegistered, note).await;
+                cx.events.warning(shard, EventReason::PoolerRegistered, note).await;
             }
             Ok(false) => {}
             Err(trouble) => result = Err(trouble),

@@ -6,8 +6,8 @@ mod status;
 use std::ops::Range;
 
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
+use kube::ResourceExt;
 use kube::api::{Api, ApiResource};
-use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{TopoServer, TopoServerSpec, TopoServerStatus};
@@ -169,6 +169,6 @@ async fn execute_step(server: &TopoServer, cx: &Context, seen: &EtcdObservation)
         }
     };
     tracing::info!(server = server.name_any(), note, "etcd");
-    cx.events.of_pod(&server.object_ref(&()), pod, reason, note).await;
+    cx.events.of_pod(server, pod, reason, note).await;
     Ok(())
 }

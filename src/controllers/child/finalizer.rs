@@ -79,13 +79,12 @@ pub async fn finalize<K: Child>(child: &K, cx: &ContextWith<K::Memory>) -> Final
         if waited <= RECORD_TIMEOUT {
             let trouble = explain_wait(child, &trouble);
             if is_first {
-                let about = child.object_ref(&());
-                cx.events.warning(&about, EventReason::DeletionWaits, trouble.message.clone()).await;
+                cx.events.warning(child, EventReason::DeletionWaits, trouble.message.clone()).await;
             }
             return Finalization::Waits(trouble);
         }
         let note = format!("The record in the topology was not removed: {}", trouble.message);
-        cx.events.warning(&child.object_ref(&()), EventReason::TopologyRecordLeft, note).await;
+        cx.events.warning(child, EventReason::TopologyRecordLeft, note).await;
     }
     remove(child, cx, FINALIZER).await
 }

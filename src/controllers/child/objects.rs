@@ -88,11 +88,11 @@ where
     }
     // The Event of a cluster already announces its new children.
     if created > 0 && !(created == total && cx.statuses.is_new_child(owner)) {
-        let (about, note) = (owner.object_ref(&()), format!("Created {created} of {total} objects"));
+        let note = format!("Created {created} of {total} objects");
         if created == total {
-            cx.events.once(&about, EventReason::Created, note).await;
+            cx.events.once(owner, EventReason::Created, note).await;
         } else {
-            cx.events.normal(&about, EventReason::Created, note).await;
+            cx.events.normal(owner, EventReason::Created, note).await;
         }
     }
     result
@@ -123,7 +123,7 @@ where
         ""
     };
     let note = format!("{key} was edited by somebody else and reverted: {fields}{hint}");
-    cx.events.warning(&about.object_ref(&()), EventReason::DriftReverted, note).await;
+    cx.events.warning(about, EventReason::DriftReverted, note).await;
 }
 
 /// Deletes the objects that an owner controls but no longer wants.

@@ -147,7 +147,7 @@ async fn ensure_record<K: Child>(child: &K, cx: &Context) -> Result<RecordWrite,
         RecordWrite::Updated => {
             let note = format!("The topology record of {} was updated", child.name_any());
             let reason = EventReason::TopologyRecordWritten;
-            cx.events.normal(&child.object_ref(&()), reason, note).await;
+            cx.events.normal(child, reason, note).await;
         }
     }
     Ok(write)

@@ -157,7 +157,7 @@ async fn check<K: Resource<DynamicType = ()>>(
     let is_renewed = reading.secret.renewed.as_ref() != before.and_then(|before| before.renewed.as_ref());
     if let Some((reason, effect)) = event.filter(|_| is_renewed) {
         let note = format!("Secret {name} was changed: {effect}");
-        cx.events.normal(&object.object_ref(&()), reason, note).await;
+        cx.events.normal(object, reason, note).await;
     }
     Some(reading)
 }

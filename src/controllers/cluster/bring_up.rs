@@ -9,7 +9,6 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
-use kube::Resource;
 use multigres_crds::kind::{ChildKind, StoredObject};
 use multigres_crds::resolve::{self, Children};
 use multigres_crds::v1alpha1::{MultiOrch, MultiShard, MultigresCluster, READY, Truth, condition};
@@ -101,7 +100,7 @@ async fn limit(
             if seen.joined { "all instances have joined" } else { "not all instances have joined in time" };
         let of = desired.spec.unit.as_ref().map(|unit| format!(" of {unit}")).unwrap_or_default();
         let note = format!("Orchestrators{of} start in all cells: {why}");
-        cx.events.once(&cluster.object_ref(&()), EventReason::BringUpEnded, note).await;
+        cx.events.once(cluster, EventReason::BringUpEnded, note).await;
     }
     None
 }

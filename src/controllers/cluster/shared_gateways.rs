@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
 use kube::api::{Api, DeleteParams, ListParams};
 use kube::core::Selector;
-use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Component, Labels};
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster, SHARED_GATEWAYS, Truth, condition};
@@ -202,7 +202,7 @@ async fn clean_up(cluster: &MultigresCluster, cx: &Context, tenants: &Tenants) -
         .map_err(|error| Trouble::passing(Reason::ApiServerUnreachable, api_error::message(&error)))?;
     let note =
         "Restarted the gateways of the cells, so that they forget the databases that have left".to_owned();
-    cx.events.normal(&cluster.object_ref(&()), EventReason::GatewaysRestarted, note).await;
+    cx.events.normal(cluster, EventReason::GatewaysRestarted, note).await;
     Ok(())
 }
 

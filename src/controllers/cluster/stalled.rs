@@ -1,7 +1,6 @@
 //! Publishes Events when a cluster becomes stalled, and when it recovers.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::Resource;
 use multigres_crds::v1alpha1::{MultigresCluster, STALLED, condition};
 
 use super::Context;
@@ -13,12 +12,11 @@ pub async fn publish(cluster: &MultigresCluster, cx: &Context, recorded: &[Condi
     if !cx.memory.with(cluster, |known| known.stall.is_news(reason(recorded), reason(now))) {
         return;
     }
-    let about = cluster.object_ref(&());
     if let Some(condition) = stalled(now) {
-        cx.events.about_condition(&about, condition).await;
+        cx.events.about_condition(cluster, condition).await;
     } else {
         let note = "No longer stalled.".to_owned();
-        cx.events.normal(&about, EventReason::Resumed, note).await;
+        cx.events.normal(cluster, EventReason::Resumed, note).await;
     }
 }
 

@@ -6,8 +6,8 @@ mod report;
 use std::sync::Arc;
 
 use k8s_openapi::api::batch::v1::Job;
+use kube::ResourceExt;
 use kube::api::{Api, ApiResource, Patch};
-use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{ImportFrom, ImportStatus, ImportStep, MultiShard, Truth};
 use multigres_planner::import::{self, Found, Next, Stage, Task};
@@ -81,7 +81,7 @@ pub async fn plan(
         }
     };
     if status.step.is_final() {
-        cx.events.once(&shard.object_ref(&()), EventReason::ImportEnded, status.message.clone()).await;
+        cx.events.once(shard, EventReason::ImportEnded, status.message.clone()).await;
     }
     Some(status)
 }

@@ -16,7 +16,6 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use k8s_openapi::ByteString;
-use kube::Resource;
 use multigres_crds::defaults;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::revision::Feature;
@@ -266,7 +265,7 @@ async fn change(
     }
     if !plan.changes.is_empty() {
         let note = format!("Database {}: {}", quote(&shard.spec.database), plan.changes.join(", "));
-        cx.events.normal(&shard.object_ref(&()), EventReason::RolesChanged, note).await;
+        cx.events.normal(shard, EventReason::RolesChanged, note).await;
     }
     Ok(plan)
 }

@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use k8s_openapi::jiff::Timestamp;
-use kube::Resource;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
@@ -155,7 +154,7 @@ pub async fn plan(
 async fn announce(shard: &MultiShard, cx: &Context, report: &RestoreReport) {
     let Some(condition) = &report.condition else { return };
     if !cx.memory.with(shard, |known| mem::replace(&mut known.restore.is_announced, true)) {
-        cx.events.normal(&shard.object_ref(&()), EventReason::Restored, condition.message.clone()).await;
+        cx.events.normal(shard, EventReason::Restored, condition.message.clone()).await;
     }
 }
 

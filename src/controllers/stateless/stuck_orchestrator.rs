@@ -5,8 +5,8 @@
 
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
+use kube::ResourceExt;
 use kube::api::ApiResource;
-use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiOrch, READY, Truth, condition};
 
@@ -40,7 +40,7 @@ pub async fn replace(orch: &MultiOrch, cx: &Context) -> Result<(), Trouble> {
     let key = ObjectKey::new("Pod", orch.namespace_str(), &name);
     cx.applier.delete_identified(&ApiResource::erase::<Pod>(&()), &key, &uid).await?;
     let note = format!("Pod {name} was deleted: it has lost its connection to etcd");
-    cx.events.of_pod(&orch.object_ref(&()), &name, EventReason::PodDeleted, note).await;
+    cx.events.of_pod(orch, &name, EventReason::PodDeleted, note).await;
     Ok(())
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::ObjectReference;
+use k8s_openapi::api::core::v1::Pod;
 
 use super::server::Server;
 use crate::events::{EventReason, Events};
@@ -10,7 +10,7 @@ use crate::events::{EventReason, Events};
 #[tokio::test(start_paused = true)]
 async fn each_note_is_published_until_there_are_too_many() {
     let server = Server::default();
-    let (events, about) = (Events::new(server.client()), ObjectReference::default());
+    let (events, about) = (Events::new(server.client()), Pod::default());
     for note in ["1", "2", "1", "3", "4", "5", "6", "7", "2"] {
         events.warning(&about, EventReason::HandoverFailed, note.to_owned()).await;
     }

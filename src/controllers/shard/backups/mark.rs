@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use kube::Resource;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::{Moment, Reason};
 
@@ -111,7 +110,7 @@ async fn mark(TaskContext { cx, global, shard, .. }: TaskContext) {
             tracing::warn!(shard = shard.metadata.name, %error, "no backup expires until its owner is known");
             if cx.memory.backups.known(&shard, |known| known.mark.count_failure()) {
                 let note = format!("No backup expires until the owner of the prefix is known: {error}");
-                cx.events.warning(&shard.object_ref(&()), EventReason::BackupsNotExpired, note).await;
+                cx.events.warning(&*shard, EventReason::BackupsNotExpired, note).await;
             }
             return;
         }

@@ -2,7 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
-use kube::{Resource, ResourceExt};
+use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::schedule;
 use multigres_crds::v1alpha1::{
@@ -46,7 +46,7 @@ pub async fn announce(shard: &MultiShard, cx: &Context, current: &ConditionState
         _ => return,
     };
     if is_news {
-        cx.events.warning(&shard.object_ref(&()), reason, current.message.clone()).await;
+        cx.events.warning(shard, reason, current.message.clone()).await;
     }
 }
 

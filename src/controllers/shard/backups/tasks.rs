@@ -203,8 +203,8 @@ impl TaskContext {
             return;
         }
         let note = format!("Backup {} was taken for MultigresBackup {}", backup.id, order.record.name_any());
-        let (about, record) = (self.shard.object_ref(&()), order.record.object_ref(&()));
-        self.cx.events.with(EventType::Normal, &about, record, EventReason::BackupTaken, note).await;
+        let record = order.record.object_ref(&());
+        self.cx.events.with(EventType::Normal, &*self.shard, record, EventReason::BackupTaken, note).await;
     }
 
     async fn fail(&self, order: &Order, why: String) {
@@ -218,8 +218,8 @@ impl TaskContext {
             known.repository.note_change();
         });
         let note = format!("The backup for MultigresBackup {} failed: {why}", order.record.name_any());
-        let (about, record) = (self.shard.object_ref(&()), order.record.object_ref(&()));
-        self.cx.events.with(EventType::Warning, &about, record, EventReason::BackupFailed, note).await;
+        let record = order.record.object_ref(&());
+        self.cx.events.with(EventType::Warning, &*self.shard, record, EventReason::BackupFailed, note).await;
     }
 
     /// Writes the status of the MultigresBackup, and triggers its reconciliation.
@@ -265,15 +265,14 @@ impl TaskContext {
         let expired = self.global.expire_backups(&primary, &expiry).await;
         let failed = expired.is_err().then(|| self.cx.clock.moment());
         self.cx.memory.backups.known(&self.shard, |known| known.repository.expiry_failed = failed);
-        let about = self.shard.object_ref(&());
         if let Err(error) = expired {
             let note = format!("Old backups could not be removed: {error}");
-            return self.cx.events.warning(&about, EventReason::BackupsNotExpired, note).await;
+            return self.cx.events.warning(&*self.shard, EventReason::BackupsNotExpired, note).await;
         }
         // Kubernetes merges these Events and keeps the first note, so the note names no backup.
         let ShardId { table_group, shard } = &self.key;
         let note = format!("Backups of shard {table_group}/{shard} were removed by the retention");
-        self.cx.events.normal(&about, EventReason::BackupsExpired, note).await;
+        self.cx.events.normal(&*self.shard, EventReason::BackupsExpired, note).await;
     }
 }
 

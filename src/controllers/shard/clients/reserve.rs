@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use kube::Resource;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::shard::ShardState;
 
@@ -30,7 +29,7 @@ pub async fn keep_free(shard: &MultiShard, cx: &Context, state: &ShardState) {
                 "Ended sessions of superusers that had taken the reserved connections of pod {pod}. Give the \
                  application a role, or raise max_connections"
             );
-            cx.events.warning(&shard.object_ref(&()), EventReason::SessionsEnded, note).await;
+            cx.events.warning(shard, EventReason::SessionsEnded, note).await;
         }
     }
 }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use k8s_openapi::api::batch::v1::Job;
-use kube::Resource;
 use kube::api::ApiResource;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{ImportStatus, MultiShard};
@@ -43,7 +42,7 @@ pub async fn release_source(shard: &MultiShard, cx: &Context, waited: Duration) 
              publication and the schema of that name"
         );
         tracing::warn!(note, "an import was deleted without its slot");
-        cx.events.warning(&shard.object_ref(&()), EventReason::ImportSlotLeft, note).await;
+        cx.events.warning(shard, EventReason::ImportSlotLeft, note).await;
     }
     is_dropped.is_some()
 }

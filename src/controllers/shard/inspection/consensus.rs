@@ -1,6 +1,5 @@
 //! Creates lost tables of the consensus again, or says what a person must do.
 
-use kube::Resource;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, PoolType};
 use multigres_planner::Reason;
@@ -47,7 +46,7 @@ pub async fn rebuild(Inspector { shard, cx, global, .. }: &Inspector<'_>) -> Opt
             // The database may be a new one.
             cx.memory.with(shard, |known| known.logins.forget_checks());
             let note = format!("{lost}, and were created again");
-            cx.events.warning(&shard.object_ref(&()), EventReason::ConsensusRebuilt, note).await;
+            cx.events.warning(*shard, EventReason::ConsensusRebuilt, note).await;
             None
         }
         Ok(Err(why)) => {

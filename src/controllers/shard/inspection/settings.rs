@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use kube::Resource;
 use multigres_crds::v1alpha1::{MultiShard, PARAMETERS_OVERRIDDEN};
 use multigres_planner::Reason;
 use multigres_planner::settings::review;
@@ -63,7 +62,7 @@ pub async fn repair(
     }
     if !names.is_empty() {
         let note = format!("Set back {} in pod {pod}", names.join(", "));
-        cx.events.warning(&shard.object_ref(&()), EventReason::SettingsRestored, note).await;
+        cx.events.warning(*shard, EventReason::SettingsRestored, note).await;
     }
     if answer.may_lose_standbys() && roles.is_led() && !shard.spec.durability_policy.is_single() {
         global.keep_standbys(id).await?;
@@ -72,7 +71,7 @@ pub async fn repair(
         global.drop_slot(&shard.spec, id, slot).await?;
         let note =
             format!("Dropped slot {} of the former primary {pod}; its consumer must start anew", quote(slot));
-        cx.events.warning(&shard.object_ref(&()), EventReason::SlotDropped, note).await;
+        cx.events.warning(*shard, EventReason::SlotDropped, note).await;
     }
     Ok(())
 }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
-use kube::Resource;
 use kube::api::{Api, ApiResource, DeleteParams, Preconditions};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, Retention};
@@ -132,7 +131,7 @@ impl Actor<'_> {
                 self.shrink_leftover(pool, *replicas).await?;
                 let note = format!("Scaled pool {pool} down to {replicas}: {}", action.why());
                 tracing::info!(note, "took a step");
-                cx.events.normal(&shard.object_ref(&()), EventReason::ScaledDown, note).await;
+                cx.events.normal(*shard, EventReason::ScaledDown, note).await;
             }
             Action::Backup(step) => backups::start(shard, cx, &state.roles, step).await,
         }
@@ -192,13 +191,13 @@ impl Actor<'_> {
             if let Err(why) = result {
                 let note = format!("Pod {} could not hand over to {}: {why}", order.from, order.to);
                 tracing::warn!(note, "a handover failed");
-                cx.events.warning(&shard.object_ref(&()), EventReason::HandoverFailed, note).await;
+                cx.events.warning(shard, EventReason::HandoverFailed, note).await;
             }
         });
         let note = format!("Pod {from} hands over to {to}: {cause}");
         tracing::info!(note, "took a step");
         // A merged Event would keep the reason of an earlier handover.
-        cx.events.once(&shard.object_ref(&()), EventReason::HandoverStarted, note).await;
+        cx.events.once(shard, EventReason::HandoverStarted, note).await;
         Ok(())
     }
 
@@ -224,7 +223,7 @@ impl Actor<'_> {
         let Some(uid) = state.living(pod).map(|pod| pod.uid.clone()) else { return Ok(()) };
         let Some(running) = Running::begin(shard, cx, Task::Repair(pod.to_owned())) else { return Ok(()) };
         let (tasks, cx) = (&cx.memory.tasks, cx.clone());
-        let (shard, about, pod) = (shard.clone(), shard.object_ref(&()), pod.to_owned());
+        let (shard, pod) = (shard.clone(), pod.to_owned());
         tracing::info!(pod, "the instance does not follow the primary; rewinding it");
         tasks.spawn(async move {
             let result = global.rewind_pooler(&shard.spec, &id).await;
@@ -235,7 +234,7 @@ impl Actor<'_> {
                 Ok(()) => {
                     cx.metrics.repaired(RepairKind::Rewound);
                     let note = format!("Pod {pod} did not follow the primary and was rewound to it");
-                    cx.events.of_pod(&about, &pod, EventReason::InstanceRewound, note).await;
+                    cx.events.of_pod(&shard, &pod, EventReason::InstanceRewound, note).await;
                 }
                 Err(error) if is_supported => {
                     long_steps::explain_rewind(&shard, &cx, &pod, error.to_string()).await;
@@ -335,11 +334,11 @@ impl Actor<'_> {
 
     async fn tell(&self, pod: &str, reason: EventReason, note: String) {
         tracing::info!(note, "took a step");
-        self.cx.events.of_pod(&self.shard.object_ref(&()), pod, reason, note).await;
+        self.cx.events.of_pod(self.shard, pod, reason, note).await;
     }
 
     async fn warn(&self, reason: EventReason, note: String) {
-        self.cx.events.warning(&self.shard.object_ref(&()), reason, note).await;
+        self.cx.events.warning(self.shard, reason, note).await;
     }
 }
 

@@ -1,6 +1,5 @@
 //! Holds the election that the planner decides on.
 
-use kube::Resource;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::{Roles, Vacancy};
@@ -42,7 +41,7 @@ pub async fn elect(
         if let Err(why) = result {
             let note = format!("No primary was elected: {why}. The operator tries again");
             tracing::warn!(note, "an election failed");
-            cx.events.warning(&shard.object_ref(&()), EventReason::ElectionFailed, note).await;
+            cx.events.warning(shard, EventReason::ElectionFailed, note).await;
         }
     });
     announce(shard, cx, vacancy, to).await;
@@ -50,16 +49,15 @@ pub async fn elect(
 }
 
 async fn announce(shard: &MultiShard, cx: &Context, vacancy: Option<&Vacancy>, to: &str) {
-    let about = shard.object_ref(&());
     let Some(Vacancy { primary, term, failure, .. }) = vacancy else {
         let note =
             format!("The promotion of pod {to} was not finished, so the operator repeats its election");
-        return cx.events.warning(&about, EventReason::HandoverFailed, note).await;
+        return cx.events.warning(shard, EventReason::HandoverFailed, note).await;
     };
     if cx.memory.with(shard, |known| known.instances.announced_term.replace(*term)) != Some(*term) {
         cx.memory.facts.update(shard.uid_str(), ShardFacts::count_failover);
         let note = format!("The operator elects a primary in place of pod {primary}: {failure}");
         tracing::info!(note, "took a step");
-        cx.events.once(&about, EventReason::FailoverTriggered, note).await;
+        cx.events.once(shard, EventReason::FailoverTriggered, note).await;
     }
 }

@@ -1,7 +1,6 @@
 //! Inspects the volume of each instance that has joined its shard. It reports WAL that a rewind has discarded, and finds out
 //! if the pooler uses its own role.
 
-use kube::Resource;
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::shard::{Pod, ShardState};
@@ -69,7 +68,7 @@ async fn read(shard: &MultiShard, cx: &Context, pod: &str, id: &PoolerId) -> Opt
     if !volume.discarded.is_empty() {
         cx.topology.sql.query(&global, id, CLEAR_NOTICE.to_owned()).await.ok()?;
         let note = format!("A rewind of pod {pod} discarded its WAL {}", volume.discarded.trim_end());
-        cx.events.once(&shard.object_ref(&()), EventReason::WalDiscarded, note).await;
+        cx.events.once(shard, EventReason::WalDiscarded, note).await;
     }
     Some(volume)
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1;
-use kube::Resource;
 use kube::api::{Api, LogParams};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::revision::Feature;
@@ -123,7 +122,7 @@ pub async fn explain_rewind(shard: &MultiShard, cx: &Context, pod: &str, error: 
 
 async fn tell_failure(shard: &MultiShard, cx: &Context, pod: &str, why: &str) {
     let note = format!("Pod {pod} does not follow the primary and could not be rewound: {why}");
-    cx.events.warning(&shard.object_ref(&()), EventReason::RewindFailed, note).await;
+    cx.events.warning(shard, EventReason::RewindFailed, note).await;
 }
 
 /// The newest lines of PostgreSQL's container. Refused clients may add many.

@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 
-use kube::Resource;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
@@ -45,7 +44,7 @@ pub async fn watch(shard: &MultiShard, cx: &Context, roles: &Roles) {
         cx.memory.with(shard, |known| known.instances.primary.replace(recorded, primary, roles.term))
     {
         let note = format!("Pod {primary} became the primary; before, it was {former}");
-        cx.events.of_pod(&shard.object_ref(&()), primary, EventReason::PrimaryChanged, note).await;
+        cx.events.of_pod(shard, primary, EventReason::PrimaryChanged, note).await;
     }
 }
 

@@ -7,8 +7,8 @@ mod change;
 mod review;
 
 use k8s_openapi::api::core::v1::Secret;
+use kube::ResourceExt;
 use kube::api::{Api, Patch};
-use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::password::StoredPassword;
@@ -142,7 +142,7 @@ async fn restore(
         shard.spec.password.secret_key_ref.name,
         shard.spec.published_as().connection()
     );
-    cx.events.warning(&shard.object_ref(&()), EventReason::PasswordRestored, note).await;
+    cx.events.warning(shard, EventReason::PasswordRestored, note).await;
     Ok(password)
 }
 

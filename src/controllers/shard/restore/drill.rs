@@ -5,7 +5,7 @@ use std::mem;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
-use kube::{Resource, ResourceExt};
+use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::schedule::Schedule;
 use multigres_crds::v1alpha1::{DrillResult, DrillStatus, MultiShard, condition};
@@ -87,7 +87,7 @@ pub async fn note_attempt(shard: &MultiShard, cx: &Context, troubles: &[Trouble]
         .with(shard, |known| mem::replace(&mut known.restore.drill_refusal, refusal.clone()).is_none());
     if let Some(why) = refusal.filter(|_| is_news) {
         let note = format!("A drill is due but cannot start: {why}");
-        cx.events.warning(&shard.object_ref(&()), EventReason::DrillFailed, note).await;
+        cx.events.warning(shard, EventReason::DrillFailed, note).await;
     }
 }
 
@@ -103,7 +103,6 @@ pub fn stuck(shard: &MultiShard, cx: &Context) -> Option<Timestamp> {
 async fn publish(shard: &MultiShard, cx: &Context, key: &ObjectKey, run: JobRun) {
     let Some((ended, passed)) = run.ended else { return };
     let took = run.began.map(|began| ended.duration_since(began).as_secs()).unwrap_or_default();
-    let about = shard.object_ref(&());
     let message = if passed { None } else { job_message::read(cx, &key.namespace, &key.name).await };
     let drill = DrillStatus {
         time: Time(ended),
@@ -114,12 +113,12 @@ async fn publish(shard: &MultiShard, cx: &Context, key: &ObjectKey, run: JobRun)
     match &drill.message {
         _ if passed => {
             let note = format!("The newest backup was restored and verified in {took} s");
-            cx.events.normal(&about, EventReason::DrillPassed, note).await;
+            cx.events.normal(shard, EventReason::DrillPassed, note).await;
         }
         message => {
             let why = message.as_deref().unwrap_or("the pods of its Job have the reason in their logs");
             let note = format!("The newest backup could not be restored: {why}");
-            cx.events.warning(&about, EventReason::DrillFailed, note).await;
+            cx.events.warning(shard, EventReason::DrillFailed, note).await;
         }
     }
     cx.memory.with(shard, |known| known.restore.drill = Some(drill));

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kube::Resource;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::names;
 use multigres_crds::quantity::Quantity;
@@ -145,7 +144,7 @@ pub async fn keep_up(
         match volumes::raise(cx, shard.namespace_str(), name, &size).await {
             Ok(true) => {
                 let note = format!("Volume {name} grows to {}", size.0);
-                cx.events.normal(&shard.object_ref(&()), EventReason::VolumeGrown, note).await;
+                cx.events.normal(shard, EventReason::VolumeGrown, note).await;
             }
             Ok(false) => {}
             Err(failure) => trouble = Some(failure),

@@ -10,7 +10,7 @@
 //! Poolers with a role of their own log in without a password, so their pods stay, and the first step is left out.
 
 use k8s_openapi::api::core::v1::Secret;
-use kube::{Resource, ResourceExt};
+use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
 use multigres_crds::revision::Feature;
@@ -118,7 +118,7 @@ pub async fn apply(
         note += ": pods are replaced one at a time, because they read it only when they start";
     }
     set(shard, cx, password).await?;
-    cx.events.normal(&shard.object_ref(&()), EventReason::PasswordChanged, note).await;
+    cx.events.normal(shard, EventReason::PasswordChanged, note).await;
     Ok(true)
 }
 
@@ -142,7 +142,7 @@ pub async fn revert_manual_change(shard: &MultiShard, cx: &Context) {
             "The password of {SUPERUSER} was changed in PostgreSQL and reverted; to change it, edit Secret {}",
             shard.spec.password.secret_key_ref.name
         );
-        cx.events.warning(&shard.object_ref(&()), EventReason::PasswordChanged, note).await;
+        cx.events.warning(shard, EventReason::PasswordChanged, note).await;
     }
 }
 
