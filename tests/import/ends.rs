@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_operator::build::import::Import;
 use multigres_planner::import::{Found, Record, STATE, Stage, Task};
-use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 use serde_json::{Value, from_value, json};
 use tempfile::TempDir;
 use tokio_postgres::{Client, Config, NoTls};
@@ -40,6 +40,14 @@ pub struct Ends {
 
 /// A running Job. It is killed when this is dropped.
 pub struct Job(Child);
+
+impl Job {
+    /// The exit code, once the Job has ended. The process is not reaped, so no other one gets its number before the drop.
+    fn code(&self) -> Option<i32> {
+        let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+        Some(waitid(WaitId::Pid(Pid::from_child(&self.0)), options).unwrap()?.exit_status().unwrap())
+    }
+}
 
 impl Drop for Job {
     fn drop(&mut self) {
@@ -171,11 +179,11 @@ impl Ends {
 
     /// Runs the copy until it ends or follows its source.
     pub fn copy(&self) -> Result<(), (i32, String)> {
-        let mut job = self.spawn(Task::Copy);
+        let job = self.spawn(Task::Copy);
         let follows = || self.record().is_some_and(|record| record.stage == Stage::Following);
         self.until("the copy ends or follows", || {
             std::thread::sleep(Duration::from_millis(200));
-            job.0.try_wait().unwrap().is_some() || follows()
+            job.code().is_some() || follows()
         });
         if follows() { Ok(()) } else { self.finish(job) }
     }
@@ -220,11 +228,9 @@ impl Ends {
 
     /// Starts a task, and waits until it has begun a step or has passed it.
     pub fn spawn_until(&self, task: Task, step: &str) -> Job {
-        let (earlier, mut job) = (self.log().len(), self.spawn(task));
+        let (earlier, job) = (self.log().len(), self.spawn(task));
         let has_begun = |step| self.log()[earlier..].contains(&format!(": {step}\n"));
-        self.until(step, || {
-            has_begun(step) || has_begun("follow the source") || job.0.try_wait().unwrap().is_some()
-        });
+        self.until(step, || has_begun(step) || has_begun("follow the source") || job.code().is_some());
         job
     }
 
@@ -275,9 +281,10 @@ impl Ends {
     }
 
     /// Waits for the end of a Job. Fails with the exit code and the termination message.
-    pub fn finish(&self, mut job: Job) -> Result<(), (i32, String)> {
-        self.until("the Job ends", || job.0.try_wait().unwrap().is_some());
-        match job.0.wait().unwrap().code().unwrap() {
+    #[expect(clippy::needless_pass_by_value, reason = "the drop ends what the Job has left running")]
+    pub fn finish(&self, job: Job) -> Result<(), (i32, String)> {
+        self.until("the Job ends", || job.code().is_some());
+        match job.code().unwrap() {
             0 => Ok(()),
             code => Err((code, fs::read_to_string(self.file("words")).unwrap())),
         }

@@ -76,6 +76,7 @@ impl Replica {
     /// Ends the replica as the kubelet would, and waits until it has ended.
     pub async fn end(&mut self) -> Result<()> {
         self.assert_no_exit();
+        ensure!(self.runs(), "the operator has already exited");
         let asked = Command::new("kill").args(["-TERM", &self.pid().to_string()]).status()?;
         ensure!(asked.success(), "no process {}", self.pid());
         self.until_ended().await

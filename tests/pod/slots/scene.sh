@@ -15,8 +15,8 @@ watchers=
 
 # shellcheck disable=SC2317,SC2329 # The trap calls it.
 end() {
-    # shellcheck disable=SC2086
-    kill $watchers
+    # The number of a watcher that has ended may belong to another process.
+    for watcher in $watchers; do ! grep -qsx "PPid:.$$" "/proc/$watcher/status" || kill "$watcher"; done
     for server in a b c; do in_pod "$server" pg_ctl stop -s -m immediate 2>/dev/null || :; done
 }
 trap end EXIT
