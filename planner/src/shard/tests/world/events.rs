@@ -176,15 +176,21 @@ pub fn elections() -> impl Strategy<Value = History> {
 /// Histories in which a fact often speaks against the action that is due.
 pub fn holds() -> impl Strategy<Value = History> {
     let pod = || 0..6_usize;
-    history_of(prop_oneof![
+    let histories = history_of(prop_oneof![
         6 => event(),
         2 => pod().prop_map(Event::LackSlot),
-        1 => pod().prop_map(|pod| Event::CrashUnderLoad(pod, 600)),
         2 => (0..3_usize).prop_map(Event::Prefer),
         2 => select(&[Event::Change(Template::Works), Event::Switch(None)]),
         2 => select(&[Event::Restart, Event::Restart, Event::CloseWindow, Event::LoseConsensus, Event::EndFaults]),
         4 => select(&[5, 15, 70]).prop_map(|seconds| Event::Run { passes: 4, seconds, progress: true }),
-    ])
+    ]);
+    // Some histories begin with a new operator that finds a long recovery.
+    (histories, proptest::option::weighted(0.2, pod())).prop_map(|(mut history, recovering)| {
+        let run = Event::Run { passes: 3, seconds: 5, progress: true };
+        let first = recovering.map(|pod| [Event::CrashUnderLoad(pod, 600), run, Event::Restart]);
+        history.events.splice(..0, first.into_iter().flatten());
+        history
+    })
 }
 
 fn history_of(event: impl Strategy<Value = Event>) -> impl Strategy<Value = History> {
