@@ -4,7 +4,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{ImportStatus, MultiShard};
-use multigres_planner::shard::{Decision, Pool, ShardState};
+use multigres_planner::shard::{Action, Decision, Pool, ShardState};
 
 use super::clients::{certificates, routes, shard_map};
 use super::inspection::reload;
@@ -110,9 +110,13 @@ fn keep_instances(
     let awaits_voter = shard.is_initialized() && state.awaits_voter();
     for manifest in &mut wanted.manifests {
         let is_set_of = |pool: &&Pool| manifest.resource.kind == "StatefulSet" && manifest.name == pool.set;
-        let replicas = state.pools.iter().find(is_set_of).and_then(|pool| decision.replicas.get(&pool.name));
+        let replicas = state.pools.iter().find(is_set_of).and_then(|pool| match &decision.action {
+            // Only the action removes the instance, once all objects are applied.
+            Some(Action::Shrink { pool: name, .. }) if *name == pool.name => Some(state.existing(pool)),
+            _ => decision.replicas.get(&pool.name).copied(),
+        });
         if let Some(replicas) = replicas.filter(|_| is_changing) {
-            manifest.set_replicas(*replicas);
+            manifest.set_replicas(replicas);
         } else if manifest.resource.kind == "PodDisruptionBudget" && (is_changing || awaits_voter) {
             // The budget allows one instance to be missing. So with one more, it allows no eviction.
             *manifest = disruption_budget(shard, state.expected() + i32::from(awaits_voter));

@@ -256,30 +256,48 @@ async fn a_new_password_changes_the_pods_only_before_revision_7() {
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_pool_shrinks_only_once_the_consensus_is_back() {
+/// Lowers the replicas while an obstacle lasts that the status names. The pool must shrink only afterwards, with an Event.
+async fn assert_shrinks_after(reason: &str, obstruct: impl Fn(&Server, &Instances, bool)) {
     let (server, instances, spec) = create_shard(REVISION_7);
-    instances.state.lock().finding = Some(Finding::NoDatabase);
     let set = spec.names().pool(&spec.pools[0].name);
     let progress = || {
         let replicas = server.get("statefulsets", "shop", &set).unwrap()["spec"]["replicas"].as_i64();
         (replicas, server.notes("ScaledDown").len())
     };
     let steps = async {
+        obstruct(&server, &instances, true);
+        sleep(SETTLING).await;
         let mut shard = server.get("multishards", "shop", &spec.names().name()).unwrap();
-        assert!(shard["status"].to_string().contains("ConsensusLost"), "{shard}");
+        assert!(shard["status"].to_string().contains(reason), "{shard}");
         shard["spec"]["pools"][0]["replicas"] = 2.into();
         server.create("multishards", shard);
         sleep(SETTLING).await;
         assert_eq!(progress(), (Some(3), 0));
-        let healthy = json!({
-            "stored": {}, "kept_standbys": "", "includes_kept": true, "is_archiving": true, "is_primary": false,
-            "is_paused": false, "is_open": true, "logical_slots": [], "failover_slots": [],
-            "left_slots": [], "has_tables": true,
-        });
-        instances.state.lock().finding = Some(Finding::Answer(serde_json::from_value(healthy).unwrap(), 0));
+        obstruct(&server, &instances, false);
         sleep(SETTLING).await;
         assert_eq!(progress(), (Some(2), 1));
     };
     run(&server, &instances, steps).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pool_shrinks_only_once_the_consensus_is_back() {
+    let healthy = json!({
+        "stored": {}, "kept_standbys": "", "includes_kept": true, "is_archiving": true, "is_primary": false,
+        "is_paused": false, "is_open": true, "logical_slots": [], "failover_slots": [], "left_slots": [],
+        "has_tables": true,
+    });
+    let healthy = Finding::Answer(serde_json::from_value(healthy).unwrap(), 0);
+    assert_shrinks_after("ConsensusLost", |_, instances, is_lost| {
+        instances.state.lock().finding = Some(if is_lost { Finding::NoDatabase } else { healthy.clone() });
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pool_shrinks_only_once_its_disruption_budget_is_applied() {
+    assert_shrinks_after("PodDisruptionBudget", |server, _, is_refused| {
+        server.refuse(is_refused.then_some("poddisruptionbudgets"));
+    })
+    .await;
 }

@@ -41,6 +41,8 @@ struct State {
     notes: BTreeMap<String, Vec<String>>,
     /// The grace periods in the requests that evict or delete a pod.
     graces: Vec<Option<i64>>,
+    /// A resource whose objects cannot be written.
+    refused: Option<&'static str>,
 }
 
 /// Events for the watches of a resource. Each watch continues where the previous one ended.
@@ -147,6 +149,16 @@ impl Server {
         state.objects.insert(("namespaces".to_owned(), namespace.to_owned(), "gone".to_owned()), json!({}));
     }
 
+    /// Deletes the objects of a resource, and refuses new ones. None ends the refusal.
+    pub fn refuse(&self, resource: Option<&'static str>) {
+        let mut state = self.state();
+        let keys: Vec<Key> = state.objects.keys().filter(|key| Some(&*key.0) == resource).cloned().collect();
+        for key in keys {
+            state.remove(&key);
+        }
+        state.refused = resource;
+    }
+
     /// Sends the last page of the PodMonitors.
     pub fn complete_pod_monitors(&self) {
         self.state().last_page.cancel();
@@ -230,6 +242,7 @@ impl Server {
                 Some(_) => json_of(StatusCode::CREATED, &json!({"kind": "Status", "status": "Success"})),
                 None => missing(),
             },
+            _ if state.refused == Some(&target.resource) => refused(StatusCode::FORBIDDEN, "Forbidden"),
             _ if target.subresource.is_some() => state.write_status(&key, &body),
             _ => state.apply(key, body),
         }

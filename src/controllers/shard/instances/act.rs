@@ -13,9 +13,10 @@ use tokio::time::sleep;
 
 use super::task::Running;
 use super::{Task, failover, long_steps};
+use crate::build::Manifest;
 use crate::client;
 use crate::controllers::child::termination::terminates;
-use crate::controllers::child::{Pass, topology, volumes};
+use crate::controllers::child::{Pass, objects, topology, volumes};
 use crate::controllers::shard::clients::routes;
 use crate::controllers::shard::logins::superuser::{self, Review};
 use crate::controllers::shard::observe::Seen;
@@ -48,8 +49,11 @@ pub async fn attempt(
         );
         actor.warn(EventReason::SlotDropped, note).await;
     }
-    let result =
-        if pass.has_failed() { Ok(Outcome::Failed) } else { actor.take(action, &mut seen.password).await };
+    let result = if pass.has_failed() {
+        Ok(Outcome::Failed)
+    } else {
+        actor.take(action, &mut seen.password, &pass.wanted.manifests).await
+    };
     let outcome = result.clone().unwrap_or(Outcome::Failed);
     cx.memory.with(shard, |known| known.planner.note(action, outcome, cx.clock.moment()));
     match (action, result) {
@@ -81,7 +85,12 @@ struct Actor<'a> {
 }
 
 impl Actor<'_> {
-    async fn take(&self, action: &Action, password: &mut Review) -> Result<Outcome, Trouble> {
+    async fn take(
+        &self,
+        action: &Action,
+        password: &mut Review,
+        wanted: &[Manifest],
+    ) -> Result<Outcome, Trouble> {
         let Self { shard, cx, state } = self;
         // The API server also answers with a conflict if a pod stays, so only an accepted call proves its end.
         let mut has_ended = true;
@@ -128,7 +137,9 @@ impl Actor<'_> {
                 self.tell(pod, EventReason::CohortMemberRemoved, note).await;
             }
             Action::Shrink { pool, replicas, .. } => {
-                self.shrink_leftover(pool, *replicas).await?;
+                if !self.shrink(pool, *replicas, wanted).await? {
+                    return Ok(Outcome::Failed);
+                }
                 let note = format!("Scaled pool {pool} down to {replicas}: {}", action.why());
                 tracing::info!(note, "took a step");
                 cx.events.normal(*shard, EventReason::ScaledDown, note).await;
@@ -262,22 +273,31 @@ impl Actor<'_> {
         Ok(has_ended)
     }
 
-    /// Scales down a removed pool. Other pools got their replicas with their manifests.
-    async fn shrink_leftover(&self, pool: &str, replicas: i32) -> Result<(), Trouble> {
-        let Some(pool) = self.state.pools.iter().find(|known| known.name == pool && known.leftover) else {
-            return Ok(());
-        };
+    /// Lowers the replicas of a pool's StatefulSet. Returns false if the pass holds that StatefulSet back.
+    async fn shrink(&self, pool: &str, replicas: i32, wanted: &[Manifest]) -> Result<bool, Trouble> {
+        let Some(pool) = self.state.pools.iter().find(|known| known.name == pool) else { return Ok(false) };
         let key = ObjectKey::new("StatefulSet", self.shard.namespace_str(), &pool.set);
-        let Some(set) = self.cx.objects.get(&key).filter(|set| replicas < set.workload.desired) else {
-            return Ok(());
+        if let Some(mut manifest) = wanted.iter().find(|manifest| manifest.key() == key).cloned() {
+            manifest.set_replicas(replicas);
+            return objects::apply(self.shard, self.cx, [&manifest])
+                .await
+                .troubles
+                .pop()
+                .map_or(Ok(true), Err);
+        }
+        // A pool that has left the spec has no manifest.
+        let Some(set) =
+            self.cx.objects.get(&key).filter(|set| pool.leftover && replicas < set.workload.desired)
+        else {
+            return Ok(pool.leftover);
         };
         // The StatefulSet must have the lower policy first.
-        if set.data_owner.is_some()
-            && self.shard.spec.persistent_volume_claim_retention_policy.deleted() == Retention::Retain
+        if set.data_owner.is_none()
+            || self.shard.spec.persistent_volume_claim_retention_policy.deleted() != Retention::Retain
         {
-            return Ok(());
+            self.cx.applier.scale(&key, &set, replicas).await?;
         }
-        Ok(self.cx.applier.scale(&key, &set, replicas).await?)
+        Ok(true)
     }
 
     async fn deregister(&self, departure: &Departure) -> Result<(), Trouble> {
