@@ -59,6 +59,9 @@ pub fn decide(shard: &mut ShardState, memory: &mut ShardMemory) -> Decision {
 /// Decides what happens to a shard now. Pods that the operator has just ended are marked as terminating in `shard`.
 pub fn decide_with(shard: &mut ShardState, facts: &Facts, memory: &mut ShardMemory) -> Plan {
     memory.update(shard);
+    if facts.is_consensus_lost {
+        memory.losses.in_place.withdraw();
+    }
     let mut decision = choose(shard, facts, memory);
     let hold = hold::of(decision.action.as_ref(), facts, &mut memory.awaits_slots, shard.now);
     decision.action.take_if(|_| hold.is_some());

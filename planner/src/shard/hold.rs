@@ -55,8 +55,8 @@ pub(super) fn of(
     awaits_slots: &mut Option<Moment>,
     now: Moment,
 ) -> Option<Hold> {
-    // A handover that is not proposed for a while keeps the time that it has waited.
-    if !matches!(action, Some(Action::HandOver { .. })) {
+    // A handover keeps the time that it has waited through a short interruption, but not through a long one.
+    if facts.is_consensus_lost || !matches!(action, Some(Action::HandOver { .. })) {
         awaits_slots.take_if(|since| now.since(*since) > 2 * PATIENCE);
     }
     let action = action?;
@@ -101,7 +101,7 @@ impl fmt::Display for Hold {
 
 impl fmt::Display for MissingSlots {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.names.split_at(self.names.len().min(5)) {
+        match self.names.split_at(self.names.len().min(10)) {
             ([], _) => f.write_str("the slots"),
             (first, []) => f.write_str(&first.join(", ")),
             (first, rest) => write!(f, "{} and {} more", first.join(", "), rest.len()),

@@ -61,6 +61,11 @@ impl InPlace {
         self.permit = self.permit.take().or(next).filter(is_spare);
     }
 
+    /// Withdraws a permit whose pod was not ended yet.
+    pub(super) fn withdraw(&mut self) {
+        self.permit.take_if(|permit| !permit.is_used);
+    }
+
     pub(super) fn has_failures(&self) -> bool {
         !self.failures.is_empty()
     }

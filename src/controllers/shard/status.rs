@@ -73,10 +73,10 @@ pub fn report(
     let report = Report {
         troubles: troubles.into_iter().chain(import.as_ref().and_then(import::trouble)).collect(),
         requirements: vec![serving, following],
-        awaits: hold
-            .map(|hold| (hold.reason(), hold.to_string()))
-            .or(readings.steps)
+        awaits: readings
+            .steps
             .or(stuck)
+            .or_else(|| hold.map(|hold| (hold.reason(), hold.to_string())))
             .or_else(|| wait.map(|wait| (wait.reason(), wait.to_string())))
             .or(inspected.reload.awaits),
         conditions: [

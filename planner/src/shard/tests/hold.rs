@@ -52,8 +52,10 @@ fn an_unread_log_holds_back_a_rollout_but_no_repair() {
 
 #[test]
 fn a_planned_handover_waits_three_minutes_for_slots_and_then_names_them() {
-    let many = ["a", "b", "c", "d", "e", "f", "g"];
-    for (slots, names) in [(&["cdc"][..], "cdc"), (&many, "a, b, c, d, e and 2 more"), (&[], "the slots")] {
+    let many = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"];
+    for (slots, names) in
+        [(&["cdc"][..], "cdc"), (&many, "a, b, c, d, e, f, g, h, i, j and 2 more"), (&[], "the slots")]
+    {
         let mut passes = handover_without(slots);
         passes.facts.are_slots_unknown = slots.is_empty();
         for second in [0, 179] {
@@ -74,6 +76,16 @@ fn a_handover_begins_as_soon_as_its_successor_has_the_slots() {
     passes.facts.missing_slots = [("b-0".to_owned(), vec!["cdc".to_owned()])].into();
     let Plan { decision, lost_slots, .. } = plan(&mut passes, 20);
     assert_eq!((summary(&decision).as_str(), lost_slots), ("hand over to a-0", None));
+}
+
+#[test]
+fn a_handover_waits_anew_after_a_long_loss_of_the_consensus() {
+    let mut passes = handover_without(&["cdc"]);
+    assert_eq!(passes.during(0..10), "");
+    passes.facts.is_consensus_lost = true;
+    assert_eq!(passes.during(10..400), "");
+    passes.facts.is_consensus_lost = false;
+    assert_eq!(passes.during(400..581), "580: hand over to a-0");
 }
 
 #[test]

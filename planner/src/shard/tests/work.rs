@@ -117,6 +117,15 @@ fn unrewindable(failures: &[u64], change: Change) -> Passes {
 }
 
 #[test]
+fn no_data_may_be_replaced_while_the_consensus_is_lost() {
+    let mut passes = unrewindable(&[0, 50], |_| {});
+    passes.facts.is_consensus_lost = true;
+    assert_eq!((passes.during(0..200).as_str(), passes.memory.replaceable()), ("", None));
+    passes.facts.is_consensus_lost = false;
+    assert_eq!(passes.during(200..206), "205: restart a-0");
+}
+
+#[test]
 fn data_is_restored_in_place_only_beside_a_backup_and_two_copies() {
     let obstacles: [Change; 5] = [
         |shard| shard.backups.restorable = Some(Err("it is lost".to_owned())),
