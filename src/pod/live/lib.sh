@@ -211,8 +211,8 @@ open_log() {
     { read -r program <"/proc/$PPID/comm" && [ "$program" = pgctld ] && command exec 3>>"/proc/$PPID/fd/1"; } || exec 3>/dev/null
 }
 
-# Runs the further arguments, and passes on their errors after the name $1. A loop must not flood the log: within ten minutes,
-# each line appears once, and there are at most 20. A line ends before a password in a connection string.
+# Runs the further arguments, and passes on their errors after the name $1. A loop must not flood the log: in each ten minutes,
+# a line appears once, and there are at most 20. A line ends before a password in a connection string.
 log_errors() {
     (shift && "$@") 2>&1 >&4 4>&- | while IFS= read -r error; do
         error=${error%%password=*} error=${error%%://*}
