@@ -83,6 +83,8 @@ struct World {
     lacks_backups: bool,
     is_consensus_lost: bool,
     is_window_closed: bool,
+    /// True if a pooler knows its role while its PostgreSQL recovers.
+    keeps_roles: bool,
     /// The instances without a copy of the primary's logical slot, and the second at which the first one lacked it.
     without_slot: BTreeSet<Slot>,
     slot_lacked_at: Option<u64>,

@@ -82,6 +82,8 @@ pub enum Event {
     LoseBackups,
     /// The tables of Multigres are dropped.
     LoseConsensus,
+    /// From now on, a pooler knows its role while its PostgreSQL recovers.
+    KeepRoles,
     /// The maintenance window closes.
     CloseWindow,
     /// An instance lacks its copy of the primary's logical slot.
@@ -187,7 +189,8 @@ pub fn holds() -> impl Strategy<Value = History> {
     // Some histories begin with a new operator that finds a long recovery.
     (histories, proptest::option::weighted(0.2, pod())).prop_map(|(mut history, recovering)| {
         let run = Event::Run { passes: 3, seconds: 5, progress: true };
-        let first = recovering.map(|pod| [Event::CrashUnderLoad(pod, 600), run, Event::Restart]);
+        let first =
+            recovering.map(|pod| [Event::KeepRoles, Event::CrashUnderLoad(pod, 600), run, Event::Restart]);
         history.events.splice(..0, first.into_iter().flatten());
         history
     })
@@ -271,6 +274,7 @@ impl World {
             Event::Foreign => self.is_foreign = true,
             Event::LoseBackups => self.lacks_backups = true,
             Event::LoseConsensus => self.is_consensus_lost = true,
+            Event::KeepRoles => self.keeps_roles = true,
             Event::CloseWindow => self.is_window_closed = true,
             Event::LackSlot(pod) => {
                 self.without_slot.extend(self.slot(pod));

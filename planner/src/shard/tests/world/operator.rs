@@ -144,7 +144,8 @@ impl World {
             if let Some(pod) = self.answering(slot).filter(|pod| !pod.terminating) {
                 let volume = &self.volumes[&slot];
                 let is_primary = primary == Some(slot);
-                member.role = pod.serving.then_some(if is_primary { Role::Primary } else { Role::Standby });
+                let has_role = pod.serving || (self.keeps_roles && pod.recovery.is_some());
+                member.role = has_role.then_some(if is_primary { Role::Primary } else { Role::Standby });
                 member.streaming = pod.follows && self.primary.is_some_and(|primary| primary != slot);
                 member.locked_out = !pod.serving && !pod.hangs && pod.password != self.password;
                 member.stopped =
