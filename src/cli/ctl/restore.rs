@@ -13,9 +13,9 @@ use serde_json::Value;
 
 use super::print_line;
 use super::session::{Session, failed};
-use super::successor::{self, Proposal};
+use super::successor::{self, Outcome, Proposal};
 use super::target::Target;
-use crate::cli::Exit;
+use crate::cli::{Exit, UNUSABLE};
 
 /// Restore a database as a new cluster
 ///
@@ -80,8 +80,10 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
     }
     let manifest = manifest(&cluster, &database, &args.to, args.moment.target().as_ref())?;
     let proposal = Proposal { manifest, file: args.output.as_deref(), purpose: "restore the database" };
-    if let Some(code) = proposal.carry_out(session, args.yes).await? {
-        return Ok(code);
+    match proposal.carry_out(session, args.yes).await? {
+        Outcome::Refused => return Ok(ExitCode::from(UNUSABLE)),
+        Outcome::Shown => return Ok(ExitCode::SUCCESS),
+        Outcome::Created => {}
     }
     let options = session.options();
     print_line(&format!(

@@ -3,7 +3,6 @@
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
 use std::path::Path;
-use std::process::ExitCode;
 
 use anyhow::{Context, bail, ensure};
 use kube::{Resource, ResourceExt};
@@ -26,27 +25,33 @@ pub struct Proposal<'a> {
     pub purpose: &'a str,
 }
 
+/// The result of a proposal.
+pub enum Outcome {
+    Refused,
+    Shown,
+    Created,
+}
+
 impl Proposal<'_> {
-    /// Writes the manifest, shows its plan, and creates the cluster if the user wants that. Returns the exit
-    /// status of the command if the cluster was not created.
-    pub async fn carry_out(self, session: &Session, is_wanted: bool) -> anyhow::Result<Option<ExitCode>> {
+    /// Writes the manifest, shows its plan, and creates the cluster if the user wants that.
+    pub async fn carry_out(self, session: &Session, is_wanted: bool) -> anyhow::Result<Outcome> {
         let default = format!("{}.yaml", self.manifest["metadata"]["name"].as_str().unwrap_or_default());
         let file = self.file.unwrap_or(Path::new(&default)).to_owned();
         write_new(&file, self.manifest)?;
         print_line(&format!("{} has the manifest", file.display()))?;
         if plan::show(session, std::slice::from_ref(&file)).await? == UNUSABLE {
-            return Ok(Some(ExitCode::from(UNUSABLE)));
+            return Ok(Outcome::Refused);
         }
         if !is_wanted {
             let create = format!("kubectl create --save-config -f {}{}", file.display(), session.options());
             print_line(&format!("to {}, run: {create}", self.purpose))?;
-            return Ok(Some(ExitCode::SUCCESS));
+            return Ok(Outcome::Shown);
         }
         let created = session.kubectl().args(["create", "--save-config", "-f"]).arg(&file).status();
         if !created.context("kubectl, which creates the cluster, cannot be started")?.success() {
             bail!("the cluster was not created; its manifest is in {}", file.display());
         }
-        Ok(None)
+        Ok(Outcome::Created)
     }
 }
 

@@ -16,10 +16,10 @@ use multigres_webhooks::report::quote;
 use serde_json::json;
 
 use super::session::{Session, failed};
-use super::successor::{self, Proposal};
+use super::successor::{self, Outcome, Proposal};
 use super::target::Target;
 use super::{INTERRUPTED, change, follow, print_line};
-use crate::cli::Exit;
+use crate::cli::{Exit, UNUSABLE};
 use crate::status::progress::import_bar;
 
 /// Move a database to a new cluster with a newer major version of PostgreSQL
@@ -79,8 +79,10 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
     } else {
         let manifest = successor::manifest(&old, &database, &name, |spec| upgraded(spec, &args.image, from))?;
         let proposal = Proposal { manifest, file: args.output.as_deref(), purpose: "start the copy" };
-        if let Some(code) = proposal.carry_out(session, args.yes).await? {
-            return Ok(code);
+        match proposal.carry_out(session, args.yes).await? {
+            Outcome::Refused => return Ok(ExitCode::from(UNUSABLE)),
+            Outcome::Shown => return Ok(ExitCode::SUCCESS),
+            Outcome::Created => {}
         }
     }
     let is_copied = |step| matches!(step, ImportStep::Following | ImportStep::CuttingOver | ImportStep::Done);
