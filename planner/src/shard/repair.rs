@@ -283,6 +283,10 @@ pub(super) fn propose(shard: &ShardState, ShardMemory { losses, full, .. }: &Sha
         return losses.in_place.propose(shard, lost);
     }
     let pod = lost.name.clone();
+    // A pooler that waits for its dead PostgreSQL never answers a rewind, which would then hold up its restart.
+    if !lost.ready && full.contains(&pod) {
+        return None;
+    }
     if !lost.ready && may_restart(lost, Purpose::Restart) {
         return Some(Action::end(lost, Cause::Silent));
     }

@@ -95,6 +95,15 @@ fn an_instance_has_a_minute_to_start_once_its_volume_has_room() {
 }
 
 #[test]
+fn a_stopped_instance_is_not_rewound_while_its_volume_is_full() {
+    let mut passes = Passes::new(shard(), |shard| shard.stop("a-0"));
+    passes.memory.note_full_volumes(["a-0".to_owned()].into());
+    assert_eq!(passes.during(0..300), "");
+    passes.memory.note_full_volumes([].into());
+    assert_eq!(passes.during(300..361), "360: restart a-0");
+}
+
+#[test]
 fn a_standby_may_catch_up_for_days() {
     let mut passes = Passes::new(shard(), |shard| shard.detach("a-0"));
     for hour in 0..72 {
