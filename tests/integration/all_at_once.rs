@@ -70,7 +70,7 @@ async fn server_side_apply_reports_all_errors_together() {
         clusters.apply(&cluster).await.assert_invalid(&causes);
     }
     cluster["metadata"]["name"] = json!("not-there-yet");
-    clusters.apply(&cluster).await.assert_invalid(&causes);
+    crate::answers::Answer { is_update: false, ..clusters.apply(&cluster).await }.assert_invalid(&causes);
 }
 
 /// Rules ignore values of a wrong type, because the intended value may be valid.

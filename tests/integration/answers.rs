@@ -22,6 +22,8 @@ pub struct Answer {
     /// The object after the write, or a Status.
     pub body: Value,
     pub warnings: Vec<String>,
+    /// True if the request was a patch. A test that applies a new object corrects this.
+    pub is_update: bool,
 }
 
 /// An expected error: reason without `FieldValue`, field, and a part of the message.
@@ -112,12 +114,18 @@ impl Resource {
     }
 
     async fn send(&self, request: hyper::Request<Vec<u8>>) -> Answer {
+        let is_update = request.method() == hyper::Method::PATCH;
         let response = self.client.send(request.map(Body::from)).await.unwrap();
         let (head, body) = response.into_parts();
         let warnings = head.headers.get_all("warning").iter().map(|warning| warning_text(warning.as_bytes()));
         let warnings = warnings.collect();
         let body = body.collect_bytes().await.unwrap();
-        Answer { code: head.status.as_u16(), body: serde_json::from_slice(&body).unwrap(), warnings }
+        Answer {
+            code: head.status.as_u16(),
+            body: serde_json::from_slice(&body).unwrap(),
+            warnings,
+            is_update,
+        }
     }
 }
 
@@ -184,7 +192,8 @@ impl Answer {
     #[track_caller]
     pub fn assert_invalid_of(&self, kind: &str, causes: &[Cause]) {
         assert_causes(self.all_causes(), causes);
-        assert_eq!((self.code, &self.body["reason"]), (422, &json!("Invalid")), "{self:#?}");
+        let (code, reason) = if self.is_update { (403, "Forbidden") } else { (422, "Invalid") };
+        assert_eq!((self.code, &self.body["reason"]), (code, &json!(reason)), "{self:#?}");
         let details = &self.body["details"];
         assert_eq!((&details["group"], &details["kind"]), (&json!("multigres.com"), &json!(kind)));
         assert_ne!(details["name"].as_str().unwrap_or_default(), "", "{self:#?}");

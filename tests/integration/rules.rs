@@ -6,6 +6,7 @@ pub mod backups;
 mod changes;
 pub mod children;
 mod documentation;
+mod forced;
 mod imports;
 mod logins;
 mod naming;

@@ -19,7 +19,7 @@ async fn a_protected_database_is_kept_until_protection_ends() {
 
     let without = |manifest: &str| manifest.split("  databases:").next().unwrap().to_owned();
     let refused = namespace.apply(&without(&protected)).await.unwrap_err();
-    assert!(refused.contains("deletionProtection"), "{refused}");
+    assert!(refused.contains("cannot be removed while deletionProtection"), "{refused}");
     namespace.opt_out(true).await;
     namespace.apply(&without(&protected)).await.unwrap();
     let blocked = |object: &serde_json::Value| {

@@ -147,7 +147,8 @@ fn answer_request(
         );
         (verdict, denied_by)
     });
-    let review = Review::new(request.uid.to_string(), subject, verdict);
+    let respond = if request.operation == Operation::Update { Review::of_update } else { Review::new };
+    let review = respond(request.uid.to_string(), subject, verdict);
     Answer { review, kind: request.target(), operation: Some(request.operation), denied_by }
 }
 
@@ -171,7 +172,9 @@ fn decide(phase: Phase, request: &Request<'_>, admission: &Admission) -> Verdict
         (Phase::Mutate, Kind::Backup, _) => backup::mutate(request, admission),
         (Phase::Validate, Kind::Backup, _) => backup::validate(request, admission),
         (Phase::Validate, Kind::Cluster, Operation::Delete) => cluster::delete(&request.old_parts()),
-        (_, Kind::Cluster, Operation::Update) if request.keeps_spec() => Verdict::allow(RuleGroup::Metadata),
+        (_, Kind::Cluster, Operation::Update) if request.keeps_spec() => {
+            cluster::metadata(phase, &request.parts())
+        }
         (Phase::Mutate, Kind::Cluster, _) => cluster::mutate(request, admission),
         (Phase::Validate, Kind::Cluster, _) => cluster::validate(request, admission),
     }

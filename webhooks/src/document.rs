@@ -167,6 +167,11 @@ pub fn check_schema<T: HasKind>(new: &Document<'_, T>, old: Option<&Document<'_,
     violations
 }
 
+/// The errors that the API server would find in the labels and annotations of an update.
+pub(crate) fn metadata_errors(metadata: &ObjectMeta) -> Vec<Cause> {
+    object_meta::violations(metadata, true).into_iter().map(Cause::from).collect()
+}
+
 impl From<Violation> for Cause {
     fn from(violation: Violation) -> Self {
         Self::new(violation.reason, violation.path.to_string(), violation.message)

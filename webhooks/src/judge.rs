@@ -9,6 +9,7 @@ mod short;
 
 use std::collections::HashSet;
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Resource;
 use multigres_crds::v1alpha1::MultigresCluster;
 
@@ -19,7 +20,7 @@ use crate::engine::rule_set::Checked;
 use crate::knowledge::impact::Impact;
 use crate::knowledge::lookup::{Lookup, Offline};
 use crate::report::{Report, Warning, wrap};
-use crate::rules::{self, changes};
+use crate::rules::{self, changes, forced_syncs};
 
 /// Information that rules can use in addition to the object.
 #[derive(Clone, Copy)]
@@ -63,6 +64,16 @@ pub fn cluster(
         report.errors.splice(..0, other_operator::cause(&new.written()));
     }
     report
+}
+
+/// The warnings about an update that changes only the metadata of a cluster.
+pub(crate) fn metadata_warnings(metadata: &ObjectMeta) -> Vec<Warning> {
+    let warning = |message: &str| Warning {
+        rule: Some(forced_syncs::W50.id),
+        field: None,
+        message: message.to_owned(),
+    };
+    noise::unacknowledged(Vec::from_iter(forced_syncs::danger(metadata).map(warning)), metadata)
 }
 
 /// The consequences of a valid update, and when they begin. Adds an error if they lack approval.

@@ -23,6 +23,7 @@ mod etcd_members;
 mod etcd_version;
 mod extensions;
 mod forced_rollouts;
+pub(crate) mod forced_syncs;
 mod further_databases;
 mod ignored_settings;
 pub(crate) mod images;
@@ -231,6 +232,7 @@ pub const GUARDS: &[Guard] = &[
 
 /// All rules that warn, the most important first.
 pub const WARNINGS: &[Rule] = &[
+    forced_syncs::W50,
     unpausing::W16,
     shared_gateways::W23,
     units::W33,
@@ -295,7 +297,8 @@ pub const WARNINGS: &[Rule] = &[
 ];
 
 /// The warnings about danger to data, which each update repeats. W05 has the same cause as W23, and only updates get it.
-pub(crate) const DANGERS: [&str; 8] = [
+pub(crate) const DANGERS: [&str; 9] = [
+    forced_syncs::W50.id,
     connections::W43.id,
     workload_revision::W46.id,
     shared_gateways::W23.id,

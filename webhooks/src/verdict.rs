@@ -36,7 +36,7 @@ pub enum Denial {
     Invalid(Vec<Cause>),
     /// The user may not make this request, or not now. The message says what to do instead.
     Forbidden {
-        /// The message, on one line.
+        /// The message.
         message: String,
         /// The affected fields, if there are any.
         causes: Vec<Cause>,

@@ -317,7 +317,7 @@ async fn the_rules_for_backups_and_restores_apply() {
     namespace.clusters().dry_run().create(&restored).await.allowed().assert_warns(warning);
 
     let changed = backups.merge("small", json!({"spec": {"type": "incremental"}})).await;
-    assert_eq!(changed.code, 422, "{changed:#?}");
+    assert_eq!(changed.code, 403, "{changed:#?}");
     assert!(changed.message().contains("a backup cannot be changed; create another one"), "{changed:#?}");
     let status = json!({"status": {"conditions": []}});
     let written = backups.merge_subresource("status", "small", status).await;

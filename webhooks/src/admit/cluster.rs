@@ -1,14 +1,16 @@
 //! Handles requests about MultigresClusters.
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use multigres_crds::v1alpha1::MultigresCluster;
 
-use super::{Admission, checked_documents, defaulted, documents, invalid};
+use super::{Admission, Phase, checked_documents, defaulted, documents, invalid};
 use crate::defaulting::{self, Defaults};
-use crate::document::object::Object;
+use crate::document::object::{Metadata, Object};
 use crate::document::schema::Strictness;
-use crate::document::{Document, valid_spec};
+use crate::document::{Document, metadata_errors, valid_spec};
 use crate::fast::json::{self, Json};
 use crate::judge;
+use crate::report::Report;
 use crate::rules::deletion_protection;
 use crate::verdict::{RuleGroup, Verdict};
 use crate::wire::review::{Operation, Request};
@@ -59,6 +61,22 @@ pub fn validate(request: &Request<'_>, admission: &Admission) -> Verdict {
         }
         Err(cause) => invalid(cause),
     }
+}
+
+/// Checks an update that keeps the spec. The API server would refuse an invalid label too, but in a way that makes some
+/// clients delete the cluster.
+pub fn metadata(phase: Phase, new: &Object<'_>) -> Verdict {
+    let metadata = match new.metadata() {
+        Ok(Metadata { labels, annotations, .. }) => {
+            ObjectMeta { labels, annotations, ..ObjectMeta::default() }
+        }
+        Err(cause) => return invalid(cause),
+    };
+    let report = match phase {
+        Phase::Mutate => Report { errors: metadata_errors(&metadata), warnings: Vec::new() },
+        Phase::Validate => Report { errors: Vec::new(), warnings: judge::metadata_warnings(&metadata) },
+    };
+    Verdict::judge(RuleGroup::Metadata, report)
 }
 
 /// Refuses to delete a protected cluster.

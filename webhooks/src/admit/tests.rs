@@ -106,7 +106,7 @@ fn validation_at_a_creation_does_not_repeat_the_schema_check() {
     assert_eq!(decision(Validate, &create), ("cluster".to_owned(), 200));
     let update = request(CLUSTER, Some(&sample()), Some(&unsound));
     for phase in [Mutate, Validate] {
-        assert_eq!(decision(phase, &update), ("cluster".to_owned(), 422), "{phase:?}");
+        assert_eq!(decision(phase, &update), ("cluster".to_owned(), 403), "{phase:?}");
     }
 }
 
@@ -121,12 +121,28 @@ fn exempt_updates_are_not_checked() {
         (update(&terminating(&old), &terminating(&grown)), "termination", 200),
         (by(OPERATOR, &update(&old, &grown)), "exemption", 200),
         (by(KUBE_CONTROLLER_MANAGER, &update(&old, &grown)), "exemption", 200),
-        (update(&old, &grown), "cluster", 422),
-        (by(GARBAGE_COLLECTOR, &update(&old, &grown)), "cluster", 422),
+        (update(&old, &grown), "cluster", 403),
+        (by(GARBAGE_COLLECTOR, &update(&old, &grown)), "cluster", 403),
     ] {
         for phase in [Mutate, Validate] {
             assert_eq!(decision(phase, &request), (decided_by.to_owned(), code), "{phase:?} {request}");
         }
+    }
+}
+
+#[test]
+fn an_update_of_the_metadata_is_checked_before_the_api_server_does() {
+    let update =
+        |key: &str, value: Value| request(CLUSTER, Some(&sample()), Some(&edited(&sample(), key, value)));
+    let mislabeled = update("/metadata/labels", json!({"team": "a b"}));
+    assert_eq!(decision(Mutate, &mislabeled), ("metadata".to_owned(), 403));
+    assert_eq!(fields(&respond(Mutate, &mislabeled)), ["metadata.labels"]);
+    for (acknowledged, warnings) in [("", 1), ("W50", 0)] {
+        let annotations = json!({
+            "argocd.argoproj.io/sync-options": "Force=true,Replace=true", multigres_crds::labels::ACKNOWLEDGE: acknowledged,
+        });
+        let response = respond(Validate, &update("/metadata/annotations", annotations));
+        assert_eq!(response["warnings"].as_array().map_or(0, Vec::len), warnings, "{response}");
     }
 }
 
@@ -187,7 +203,7 @@ fn unsupported_requests_are_rejected() {
         (edited(&create, "/operation", json!("CONNECT")), 400),
         (edited(&create, "/operation", json!("PATCH")), 422),
         (edited(&create, "/object", json!(null)), 422),
-        (edited(&update, "/oldObject", json!(null)), 422),
+        (edited(&update, "/oldObject", json!(null)), 403),
         (edited(&update, "/userInfo", json!(7)), 422),
     ] {
         for phase in [Mutate, Validate] {
@@ -244,8 +260,8 @@ fn child_protection_comes_before_the_other_rules() {
         (Validate, update(managed, &drift), "child-protection", 403),
         (Mutate, update(managed, &drift), "defaulting", 200),
         (Mutate, update(managed, &unsound(managed)), "child-protection", 403),
-        (Mutate, update(&standalone(), &unsound(&standalone())), "child", 422),
-        (Validate, update(&standalone(), &unsound(&standalone())), "child", 422),
+        (Mutate, update(&standalone(), &unsound(&standalone())), "child", 403),
+        (Validate, update(&standalone(), &unsound(&standalone())), "child", 403),
         (Validate, by(OPERATOR, &update(managed, &drift)), "exemption", 200),
         (Validate, by(GARBAGE_COLLECTOR, &update(managed, &drift)), "exemption", 200),
         (Validate, update(&terminating(managed), &terminating(&drift)), "termination", 200),

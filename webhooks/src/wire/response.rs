@@ -2,6 +2,9 @@
 //!
 //! All errors are in both the message and the details, because kubectl prints the details, Argo CD only the message,
 //! and scripts read the details.
+//!
+//! With their option `force`, Flux, Argo CD and kubectl delete an object whose update is refused as `Invalid`, and create it
+//! anew. So an invalid update is refused as `Forbidden`, and no message has the words that Flux takes for `Invalid`.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -84,6 +87,15 @@ impl Review {
         Self { api_version: review::API_VERSION, kind: review::KIND, response }
     }
 
+    /// Creates the response to an update, after which no client deletes the object.
+    pub(crate) fn of_update(uid: String, subject: Subject, mut verdict: Verdict) -> Self {
+        if let Decision::Denied(Denial::Invalid(causes)) = verdict.outcome {
+            verdict.outcome =
+                Decision::Denied(Denial::Forbidden { message: invalid(&subject, &causes), causes });
+        }
+        Self::new(uid, subject, verdict)
+    }
+
     /// Status code within the response. The code of HTTP is always 200.
     pub fn code(&self) -> u16 {
         self.response
@@ -113,10 +125,23 @@ fn status(subject: Subject, denial: Denial) -> Status {
         status: Some("Failure".to_owned()),
         code: Some(code),
         reason: Some(reason.to_owned()),
-        message: Some(message),
+        message: Some(without_signals(&message)),
         details: Some(details),
         ..Status::default()
     }
+}
+
+/// Replaces the blank in "is immutable" and "immutable field" by a no-break space. A message may quote any text of the user.
+fn without_signals(message: &str) -> String {
+    message.split_inclusive(|c: char| c.is_ascii_whitespace()).fold(String::new(), |mut text, word| {
+        let last = text.get(..text.len().saturating_sub(1)).unwrap_or_default();
+        let signals = [("is", "immutable"), ("immutable", "field")];
+        if signals.iter().any(|(first, second)| last.ends_with(first) && word.starts_with(second)) {
+            text.pop();
+            text.push('\u{a0}');
+        }
+        text + word
+    })
 }
 
 fn status_cause(Cause { reason, field, message, .. }: Cause) -> StatusCause {
@@ -232,6 +257,29 @@ mod tests {
                 }
             })
         );
+    }
+
+    #[test]
+    fn an_invalid_update_is_forbidden_with_the_same_errors() {
+        let subject = Subject { kind: "MultigresCluster".to_owned(), name: "c".to_owned() };
+        let report = Report { errors: vec![cause(0), cause(1)], warnings: vec![] };
+        let review = Review::of_update("u-1".to_owned(), subject, Verdict::judge(RuleGroup::Cluster, report));
+        let mut expected = invalid(2);
+        expected["response"]["status"]["code"] = 403.into();
+        expected["response"]["status"]["reason"] = "Forbidden".into();
+        assert_eq!(to_value(review).unwrap(), expected);
+    }
+
+    #[test]
+    fn no_message_has_the_words_for_which_flux_deletes() {
+        for (message, expected) in [
+            ("é: \"this immutable\tfields\" is\nimmutable", "é: \"this~immutable~fields\" is~immutable"),
+            ("it is not immutable; a field", "it is not immutable; a field"),
+        ] {
+            let denial = Denial::Forbidden { message: message.to_owned(), causes: vec![] };
+            let status = answer(Verdict::deny(RuleGroup::Review, denial))["response"]["status"].take();
+            assert_eq!(status["message"], expected.replace('~', "\u{a0}"));
+        }
     }
 
     #[test]

@@ -468,6 +468,15 @@ pub const CREATED: &[Warned] = &[
         nothing,
     ),
     (
+        "W50",
+        |c| {
+            c["metadata"]["annotations"] =
+                json!({"argocd.argoproj.io/sync-options": "Force=true,Replace=true"});
+        },
+        "each sync deletes this cluster",
+        |c| c["metadata"]["annotations"] = json!({"argocd.argoproj.io/sync-options": "Force=true"}),
+    ),
+    (
         "W22",
         |c| database(c, 0)["spec"]["replaceLostInstances"] = json!(true),
         "replaceLostInstances: the volume of an instance that cannot follow the primary is deleted and restored from a backup",

@@ -22,20 +22,22 @@ func argo() (*kube.KubectlCmd, *rest.Config, error) {
 }
 
 // A sync, with `kubectl apply` on the client or on the server.
-func argoSync(arguments []string) (step, func(), error) {
-	kubectl, config, err := argo()
-	if err != nil {
-		return nil, nil, err
+func argoSync(force bool) preparation {
+	return func(arguments []string) (step, func(), error) {
+		kubectl, config, err := argo()
+		if err != nil {
+			return nil, nil, err
+		}
+		resources, cleanUp, err := kubectl.ManageResources(config)
+		if err != nil {
+			return nil, nil, err
+		}
+		serverSide := arguments[0] == "server"
+		return func(ctx context.Context, object *unstructured.Unstructured) (answer, error) {
+			said, err := resources.ApplyResource(ctx, object, cmdutil.DryRunNone, force, true, serverSide, argoManager)
+			return answer{Result: "Synced", Message: said}, err
+		}, cleanUp, nil
 	}
-	resources, cleanUp, err := kubectl.ManageResources(config)
-	if err != nil {
-		return nil, nil, err
-	}
-	serverSide := arguments[0] == "server"
-	return func(ctx context.Context, object *unstructured.Unstructured) (answer, error) {
-		said, err := resources.ApplyResource(ctx, object, cmdutil.DryRunNone, false, true, serverSide, argoManager)
-		return answer{Result: "Synced", Message: said}, err
-	}, cleanUp, nil
 }
 
 // Argo CD leaves the status out of comparisons, unless its settings say otherwise.

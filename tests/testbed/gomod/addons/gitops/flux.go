@@ -26,18 +26,22 @@ func flux() (*ssa.ResourceManager, error) {
 }
 
 // What a Kustomization does with each of its objects, each time it is reconciled.
-func fluxApply([]string) (step, func(), error) {
-	manager, err := flux()
-	if err != nil {
-		return nil, nil, err
-	}
-	return func(ctx context.Context, object *unstructured.Unstructured) (answer, error) {
-		change, err := manager.Apply(ctx, object, ssa.DefaultApplyOptions())
+func fluxApply(force bool) preparation {
+	return func([]string) (step, func(), error) {
+		manager, err := flux()
 		if err != nil {
-			return answer{}, err
+			return nil, nil, err
 		}
-		return answer{Result: change.Action.String()}, nil
-	}, nothing, nil
+		return func(ctx context.Context, object *unstructured.Unstructured) (answer, error) {
+			options := ssa.DefaultApplyOptions()
+			options.Force = force
+			change, err := manager.Apply(ctx, object, options)
+			if err != nil {
+				return answer{}, err
+			}
+			return answer{Result: change.Action.String()}, nil
+		}, nothing, nil
+	}
 }
 
 // What `flux diff kustomization` shows.

@@ -35,6 +35,9 @@ type answer struct {
 // A step does something with one object.
 type step func(ctx context.Context, object *unstructured.Unstructured) (answer, error)
 
+// A preparation makes the step of a command, and the function that cleans up after it.
+type preparation func(arguments []string) (step, func(), error)
+
 // For what leaves nothing behind.
 func nothing() {}
 
@@ -42,12 +45,14 @@ func nothing() {}
 var commands = []struct {
 	name      string
 	arguments []string
-	prepare   func(arguments []string) (step, func(), error)
+	prepare   preparation
 }{
-	{"argocd-sync", []string{"client|server"}, argoSync},
+	{"argocd-sync", []string{"client|server"}, argoSync(false)},
+	{"argocd-force", []string{"client|server"}, argoSync(true)},
 	{"argocd-diff", []string{"client|server|structured"}, argoDiff},
 	{"argocd-health", []string{"SCRIPT"}, argoHealth},
-	{"flux-apply", nil, fluxApply},
+	{"flux-apply", nil, fluxApply(false)},
+	{"flux-force", nil, fluxApply(true)},
 	{"flux-diff", nil, fluxDiff},
 	{"kstatus", nil, kstatus},
 }
