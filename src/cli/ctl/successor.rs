@@ -6,7 +6,9 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use kube::{Resource, ResourceExt};
-use multigres_crds::v1alpha1::{DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster, OwnersActAs};
+use multigres_crds::v1alpha1::{
+    Backup, DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster, OwnersActAs,
+};
 use multigres_crds::{defaults, resolve};
 use multigres_webhooks::report::quote;
 use serde_json::{Value, json};
@@ -89,6 +91,7 @@ pub fn manifest(
     (spec.paused, spec.restarted_at, spec.force_rollout_at, spec.workload_revision) =
         (None, None, None, None);
     spec.switchover = None;
+    forget_recovery(&mut spec.backup);
     let databases = spec.databases.get_or_insert_default();
     databases.templates.retain(|template| template.name == database);
     // The data may rely on this, and a new cluster has another default.
@@ -108,6 +111,7 @@ pub fn manifest(
         // Without units, no other table group has ever had data.
         spec.table_groups.retain(|group| has_units || group.name == defaults::TABLE_GROUP);
         (spec.restore_from, spec.import_from) = (None, None);
+        forget_recovery(&mut spec.backup);
         // Clients of the old database must not reach the new one.
         if let Some(service) = &mut spec.primary_service {
             service.annotations.retain(|key, _| !resolve::claims_an_address(key));
@@ -131,9 +135,30 @@ pub fn manifest(
     }))
 }
 
+/// Removes the settings with which the new cluster would start from backups that it finds, and not from the old cluster.
+fn forget_recovery(backup: &mut Option<Backup>) {
+    *backup = backup.take().map(|backup| Backup { if_exists: None, take_over_from: None, ..backup });
+    // Admission refuses an empty section.
+    backup.take_if(|backup| *backup == Backup::default());
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_successor_inherits_no_recovery_or_takeover() {
+        let bucket = json!({"bucket": "b", "region": "r"});
+        let of_database = json!({"instances": 3, "storage": "1Gi", "backup": {"ifExists": "Restore"}});
+        let spec = json!({
+            "backup": {"s3": bucket, "ifExists": "Restore", "takeOverFrom": "n_c_1"},
+            "databases": {"templates": [{"name": "app", "spec": of_database}]},
+        });
+        let cluster = serde_json::from_value(json!({"metadata": {"name": "c"}, "spec": spec})).unwrap();
+        let spec = manifest(&cluster, "app", "again", |_| {}).unwrap()["spec"].take();
+        assert_eq!(spec["backup"], json!({"s3": bucket}));
+        assert_eq!(spec["databases"]["templates"][0]["spec"].get("backup"), None);
+    }
 
     #[test]
     fn an_edited_manifest_is_kept() {
