@@ -1,6 +1,7 @@
 //! Further databases, attributes and rules of `pg_hba.conf`, as a real PostgreSQL judges them.
 
 mod ownership;
+mod reserve;
 mod roles;
 mod tables;
 
