@@ -2,6 +2,7 @@
 
 mod ownership;
 mod reserve;
+mod rights;
 mod roles;
 mod tables;
 

@@ -23,8 +23,11 @@ declare
         and (coalesce(relowner, nspowner) = 'postgres'::pg_catalog.regrole
           or :as_themselves and pg_catalog.pg_has_role(coalesce(relowner, nspowner), pg_catalog.to_regrole('multigres_owner'),
             'usage'))
-        -- A view that is only replaced keeps its rights.
-        and (relkind is distinct from 'v' or (select pg_catalog.age(xmin) <= 0 from pg_catalog.pg_type where oid = reltype))
+        -- A view that is only replaced keeps its rights. Its query is then from another transaction than its row type.
+        and (relkind is distinct from 'v' or (select pg_catalog.bool_and(pg_rewrite.xmin = of_type.xmin)
+          from pg_catalog.pg_rewrite, pg_catalog.pg_depend of_type
+          where (ev_class, rulename) = (pg_class.oid, '_RETURN')
+            and (of_type.classid, of_type.objid) = ('pg_catalog.pg_type'::pg_catalog.regclass, reltype)))
     loop
       execute pg_catalog.format(case
         when made.is_schema then 'grant usage on schema %s to multigres_read_only'
