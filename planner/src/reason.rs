@@ -239,6 +239,9 @@ pub enum Reason {
     VolumeFilling,
     /// A data volume is full, so its instance cannot write. Raise its request or its `growUpTo`; see docs/scaling.md.
     VolumeFull,
+    /// A subscription confirms rows to its publisher before a standby has them, so a failover can lose them for good. Run
+    /// `ALTER SUBSCRIPTION … SET (synchronous_commit = on)`.
+    SubscriptionsAtRisk,
 }
 
 impl Reason {

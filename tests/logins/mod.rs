@@ -4,6 +4,7 @@ mod ownership;
 mod reserve;
 mod rights;
 mod roles;
+mod subscriptions;
 mod tables;
 
 use std::collections::BTreeMap;

@@ -77,6 +77,8 @@ pub const VERSION_MISMATCH: &str = "VersionMismatch";
 pub const COLLATION_CHANGED: &str = "CollationChanged";
 /// Type of the condition about values of `ALTER SYSTEM` that differ from the spec.
 pub const PARAMETERS_OVERRIDDEN: &str = "ParametersOverridden";
+/// Condition that is true while a subscription confirms rows to its publisher before a standby has them.
+pub const SUBSCRIPTIONS_AT_RISK: &str = "SubscriptionsAtRisk";
 /// Condition that is true while a data volume is nearly full.
 pub const VOLUME_FILLING: &str = "VolumeFilling";
 /// Condition that is true while a Secret has the hash of a password in place of the password.

@@ -80,6 +80,8 @@ pub struct Findings {
     pub troubles: Vec<Trouble>,
     /// The condition about `ALTER SYSTEM`.
     pub overridden: Option<ConditionState>,
+    /// The condition about subscriptions that commit asynchronously.
+    pub subscriptions: Option<ConditionState>,
     pub reload: reload::Progress,
     /// True if the next inspection should follow soon.
     pub is_hurried: bool,
@@ -120,6 +122,7 @@ pub fn follow(
     Findings {
         troubles: lost.into_iter().chain(faults).chain(reload.refusal.clone()).collect(),
         overridden: settings::overridden(shard, &answers),
+        subscriptions: settings::subscriptions_at_risk(shard, &answers),
         reload,
         is_hurried,
     }

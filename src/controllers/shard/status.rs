@@ -85,6 +85,7 @@ pub fn report(
             restore.recovered,
             backed_up,
             inspected.overridden,
+            inspected.subscriptions,
             filling(&volumes),
         ]
         .into_iter()

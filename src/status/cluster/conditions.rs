@@ -66,6 +66,7 @@ pub(super) fn cluster_conditions(
             COLLATION_CHANGED,
             PASSWORD_IS_HASH,
             PARAMETERS_OVERRIDDEN,
+            SUBSCRIPTIONS_AT_RISK,
             VOLUME_FILLING,
         ]
         .into_iter()

@@ -55,6 +55,8 @@ pub struct Inspection {
     pub failover_slots: Vec<String>,
     /// The unused slots that a standby has from its time as the primary.
     pub left_slots: Vec<String>,
+    /// The enabled subscriptions whose commits wait for no standby, each with its database.
+    pub asynchronous_subscriptions: Vec<String>,
     has_tables: bool,
     /// The result of [`RULE`], on a primary.
     #[serde(skip)]

@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt;
 use multigres_crds::v1alpha1::{
     CERTIFICATE_EXPIRING, COLLATION_CHANGED, PARAMETERS_OVERRIDDEN, PASSWORD_IS_HASH, READY, SHARED_GATEWAYS,
-    STALLED, VERSION_MISMATCH, VOLUME_FILLING, condition,
+    STALLED, SUBSCRIPTIONS_AT_RISK, VERSION_MISMATCH, VOLUME_FILLING, condition,
 };
 use serde::Serialize;
 
@@ -23,7 +23,7 @@ pub struct Problem {
 }
 
 /// Conditions of a cluster, with the statuses that mean a problem. The most important ones are first.
-const OF_CLUSTER: [(&str, &[&str]); 12] = [
+const OF_CLUSTER: [(&str, &[&str]); 13] = [
     (SHARED_GATEWAYS, &["True"]),
     (STALLED, &["True"]),
     (READY, &["False", "Unknown"]),
@@ -34,6 +34,7 @@ const OF_CLUSTER: [(&str, &[&str]); 12] = [
     (COLLATION_CHANGED, &["True"]),
     (PASSWORD_IS_HASH, &["True"]),
     (PARAMETERS_OVERRIDDEN, &["True"]),
+    (SUBSCRIPTIONS_AT_RISK, &["True"]),
     (VOLUME_FILLING, &["True"]),
     ("Paused", &["True"]),
 ];

@@ -256,6 +256,32 @@ async fn a_new_password_changes_the_pods_only_before_revision_7() {
     }
 }
 
+/// The answer of a healthy standby with these asynchronous subscriptions.
+fn answer(subscriptions: &[&str]) -> Finding {
+    let state = json!({
+        "stored": {}, "kept_standbys": "", "includes_kept": true, "is_archiving": true, "is_primary": false,
+        "is_paused": false, "is_open": true, "logical_slots": [], "failover_slots": [], "left_slots": [],
+        "asynchronous_subscriptions": subscriptions, "has_tables": true,
+    });
+    Finding::Answer(serde_json::from_value(state).unwrap(), 0)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_condition_names_asynchronous_subscriptions_until_they_are_corrected() {
+    let (server, instances, spec) = create_shard(REVISION_7);
+    let steps = async {
+        for subscriptions in [&["feed in database app"][..], &[]] {
+            instances.state.lock().finding = Some(answer(subscriptions));
+            sleep(SETTLING).await;
+            let status =
+                server.get("multishards", "shop", &spec.names().name()).unwrap()["status"].to_string();
+            let said = ["SubscriptionsAtRisk", "feed in database app"].map(|part| status.contains(part));
+            assert_eq!(said, [!subscriptions.is_empty(); 2], "{status}");
+        }
+    };
+    run(&server, &instances, steps).await;
+}
+
 /// Lowers the replicas while an obstacle lasts that the status names. The pool must shrink only afterwards, with an Event.
 async fn assert_shrinks_after(reason: &str, obstruct: impl Fn(&Server, &Instances, bool)) {
     let (server, instances, spec) = create_shard(REVISION_7);
@@ -282,14 +308,8 @@ async fn assert_shrinks_after(reason: &str, obstruct: impl Fn(&Server, &Instance
 
 #[tokio::test(start_paused = true)]
 async fn a_pool_shrinks_only_once_the_consensus_is_back() {
-    let healthy = json!({
-        "stored": {}, "kept_standbys": "", "includes_kept": true, "is_archiving": true, "is_primary": false,
-        "is_paused": false, "is_open": true, "logical_slots": [], "failover_slots": [], "left_slots": [],
-        "has_tables": true,
-    });
-    let healthy = Finding::Answer(serde_json::from_value(healthy).unwrap(), 0);
     assert_shrinks_after("ConsensusLost", |_, instances, is_lost| {
-        instances.state.lock().finding = Some(if is_lost { Finding::NoDatabase } else { healthy.clone() });
+        instances.state.lock().finding = Some(if is_lost { Finding::NoDatabase } else { answer(&[]) });
     })
     .await;
 }

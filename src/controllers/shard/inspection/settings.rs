@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use multigres_crds::v1alpha1::{MultiShard, PARAMETERS_OVERRIDDEN};
+use multigres_crds::v1alpha1::{MultiShard, PARAMETERS_OVERRIDDEN, SUBSCRIPTIONS_AT_RISK};
 use multigres_planner::Reason;
 use multigres_planner::settings::review;
 use multigres_webhooks::report::{quote, shorten};
@@ -37,6 +37,21 @@ pub fn overridden(shard: &MultiShard, answers: &BTreeMap<String, Inspection>) ->
     );
     (!lines.is_empty())
         .then(|| ConditionState::new(PARAMETERS_OVERRIDDEN, true, Reason::ParametersOverridden, message))
+}
+
+/// The condition about the subscriptions whose rows a failover can lose. Standbys have the catalog of their primary.
+pub fn subscriptions_at_risk(
+    shard: &MultiShard,
+    answers: &BTreeMap<String, Inspection>,
+) -> Option<ConditionState> {
+    let answer = answers.values().max_by_key(|answer| answer.is_primary)?;
+    let names = answer.asynchronous_subscriptions.join(", ");
+    let message = format!(
+        "A failover can lose rows of these subscriptions, because their commits wait for no standby: {names}. For each, run \
+         ALTER SUBSCRIPTION name SET (synchronous_commit = on)."
+    );
+    (!names.is_empty() && !shard.spec.durability_policy.is_single())
+        .then(|| ConditionState::new(SUBSCRIPTIONS_AT_RISK, true, Reason::SubscriptionsAtRisk, message))
 }
 
 /// Sets back the settings that guard the data. It skips an instance that has not joined, which may be in an election or a rewind.
