@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 use std::time::Instant;
 use std::{fs, io};
 
@@ -32,13 +33,17 @@ pub const STAYS: &str = "primaryPreference: {afterSeconds: 86400}";
 /// Heading of the bench's start in the report.
 const TITLE: &str = "A node and the operator";
 
+/// The logs of all benches of this run, which `tests/conduct/` reads. Opening it removes those of the last run.
+static EVIDENCE: LazyLock<Evidence> = LazyLock::new(|| {
+    Evidence::of(Path::new(concat!(env!("CARGO_TARGET_TMPDIR"), "/evidence")), "e2e").unwrap()
+});
+
 pub struct Bench {
     // Fields are dropped in this order.
     cluster: Option<Cluster>,
     pub node: Node,
     pub report: Report,
     pub exits: Exits,
-    evidence: Evidence,
     /// Number of clusters in a row that did not come online.
     failures: usize,
 }
@@ -52,11 +57,7 @@ impl Bench {
         let mut images = options.images.clone();
         images.extend([Image::operator(operator.clone()), Image::versitygw()]);
         images.extend(wants_postgresql_18().then(|| Image::postgres_18("18")));
-        // `tests/conduct/` reads these files.
-        // A bench removes the earlier logs of its name.
-        let name = if options.workers.is_empty() { "e2e" } else { "workers" };
-        let evidence = Evidence::of(Path::new(concat!(env!("CARGO_TARGET_TMPDIR"), "/evidence")), name)?;
-        let audit_log = Some(evidence.log("audit"));
+        let audit_log = Some(EVIDENCE.log("audit"));
         let crds = serde_saphyr::from_multiple::<Value>(&output(&operator, &["crds"])?)?;
         let crds = crds.into_iter().map(serde_json::from_value).collect::<Result<_, _>>()?;
         let domains = vec![(scenarios::proposal::DOMAIN.to_owned(), scenarios::external::ETCD.to_owned())];
@@ -68,7 +69,7 @@ impl Bench {
         node.kubectl().must_with_stdin(["apply", "-f", "-"], &manifests).await?;
         report.command("multigres-operator manifests | kubectl apply -f -", "");
         let exits = Exits::watch(node.client());
-        let bench = Self { cluster: None, node, report, exits, evidence, failures: 0 };
+        let bench = Self { cluster: None, node, report, exits, failures: 0 };
         if let Err(error) = operator_is_scaled(&bench.node).await {
             bench.diagnose().await?;
             return Err(error);
@@ -119,7 +120,7 @@ impl Bench {
             let name = pod.file_name().unwrap_or_default().to_string_lossy();
             let writer =
                 if name.starts_with(&format!("{OPERATOR_NAMESPACE}_")) { "operator" } else { "component" };
-            match self.keep_logs_of(&pod, writer) {
+            match Self::keep_logs_of(&pod, writer) {
                 // The kubelet removes the logs of deleted pods at any time.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 kept => kept?,
@@ -128,11 +129,11 @@ impl Bench {
         Ok(())
     }
 
-    fn keep_logs_of(&self, pod: &Path, writer: &str) -> io::Result<()> {
+    fn keep_logs_of(pod: &Path, writer: &str) -> io::Result<()> {
         for container in files(pod)? {
             // Older parts of a long log are compressed.
             for log in files(&container)?.iter().filter(|log| log.extension() == Some("log".as_ref())) {
-                fs::copy(log, self.evidence.log(writer))?;
+                fs::copy(log, EVIDENCE.log(writer))?;
             }
         }
         Ok(())
