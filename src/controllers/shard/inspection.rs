@@ -26,7 +26,7 @@ use crate::topology::{Access, Finding, Inspection, Roles};
 
 /// Shortest time between two inspections. The poll of a shard starts the next one.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// That time while a reload is imminent, or a volume fills quickly.
+/// Shortest time between two inspections while a reload is imminent, or a volume fills quickly.
 const SHORT_INTERVAL: Duration = Duration::from_millis(900);
 
 /// The state about the inspections of a shard.

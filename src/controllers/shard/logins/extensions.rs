@@ -19,7 +19,7 @@ use crate::status::Trouble;
 
 /// Interval at which PostgreSQL is asked again, although the spec and the primary's pod are the same.
 const CHECK_INTERVAL: Duration = Duration::from_mins(1);
-/// That interval for further databases in which all was right. Each of them costs a session.
+/// Interval between the checks of further databases in which all was right. Each of them costs a session.
 const FURTHER_INTERVAL: Duration = Duration::from_mins(10);
 /// Time after which the remaining statements wait for the next pass, so that they do not delay a failover.
 const BUDGET: Duration = Duration::from_secs(3);
