@@ -88,6 +88,11 @@ impl<V> ShortMap<V> {
         self.0.insert(key.into(), value.into());
     }
 
+    /// Keeps only the entries with some keys.
+    pub fn retain(&mut self, keeps: impl Fn(&str) -> bool) {
+        self.0.retain(|key, _| keeps(key));
+    }
+
     /// All entries, sorted by key.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &V)> {
         self.0.iter().map(|(key, value)| (key.as_str(), value))

@@ -60,6 +60,12 @@ pub struct Record {
 }
 
 impl Record {
+    /// True if an import that has ended is the one that `wanted` asks for. A logical one ends only with its cutover.
+    pub fn fulfills(&self, wanted: &ImportFrom) -> bool {
+        wanted.request() == self.from
+            && (self.stage != Stage::Imported || !wanted.is_logical() || wanted.cuts_over())
+    }
+
     /// True if the subscription has had problems and no progress for too long.
     pub fn is_stalled(&self) -> bool {
         matches!(self.stage, Stage::Syncing | Stage::Following)

@@ -170,8 +170,8 @@ pub enum Reason {
     RepositoryUnusable,
     /// The backups move to another location, which has no backup yet. Restores read the former one.
     RepositoryMoving,
-    /// A new instance cannot copy its data from the repository. Correct the cause that the message names. The pod tries
-    /// again by itself.
+    /// A new instance cannot copy its data from the repository, or the data on a volume is older than the archive or not the
+    /// requested one. Correct the cause that the message names. The pod tries again by itself.
     CopyFailed,
     /// No full backup is scheduled. The WAL archive is shortened only after full backups, so it grows until its volume is
     /// full. Set `spec.backup.schedules`.
@@ -184,8 +184,8 @@ pub enum Reason {
     /// often the backup volume is full, or the bucket refuses its credentials.
     ArchiveFailing,
     /// The prefix in the bucket has the mark of another cluster, so this one takes and removes no backups, and starts no
-    /// further instances. It still archives its WAL there. Stop one of the clusters, and hand the prefix over to the
-    /// other; see docs/security.md.
+    /// further instances. From revision 8, it archives no WAL there, and refuses clients if the other one has taken the prefix
+    /// over. The message says how to go on; see docs/disasters.md.
     ForeignBackups,
     /// The newest backup could not be restored, or the restored data is damaged. The message names the step that failed.
     /// If a drill cannot start, the message has the reason.
@@ -242,6 +242,8 @@ pub enum Reason {
     /// A subscription confirms rows to its publisher before a standby has them, so a failover can lose them for good. Run
     /// `ALTER SUBSCRIPTION … SET (synchronous_commit = on)`.
     SubscriptionsAtRisk,
+    /// A new database serves, and takes the backup from which further instances can be copied safely. It is `Ready` afterwards.
+    AwaitingFirstBackup,
 }
 
 impl Reason {

@@ -15,7 +15,9 @@ fn fields(kind: &str) -> &'static [&'static str] {
             "/spec/volumeClaimTemplates",
         ],
         "Deployment" => &["/spec/selector"],
-        "PersistentVolumeClaim" => &["/spec/accessModes", "/spec/storageClassName", "/spec/resources"],
+        "PersistentVolumeClaim" => {
+            &["/spec/accessModes", "/spec/storageClassName", "/spec/resources", "/spec/volumeName"]
+        }
         _ => &[],
     }
 }

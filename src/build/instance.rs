@@ -4,6 +4,7 @@
 pub mod bucket_check;
 pub mod bucket_mark;
 pub mod checks;
+pub mod compare;
 pub mod direct;
 pub mod entry;
 pub mod first_backup;

@@ -12,7 +12,7 @@ use multigres_crds::v1alpha1::{AccessMode, MultiShard, MultiShardSpec, MultiShar
 
 use super::instance::pooler::{self, Pooler};
 use super::instance::{
-    bucket_check, first_backup, first_copy, parameters, pg_hba, pooler_role, reload, scripts, single,
+    bucket_check, compare, first_backup, first_copy, parameters, pg_hba, pooler_role, reload, scripts, single,
 };
 use super::object::{
     POD_NAME, headless_service, metadata, one_may_be_missing, selector, service, service_port,
@@ -37,7 +37,7 @@ impl Build for MultiShard {
             network_policy::policy(metadata, &shard.labels, cluster, pods, env)
         };
         let mut manifests: Vec<Manifest> = policy.into_iter().collect();
-        manifests.push(Manifest::new(&shard.configuration()));
+        manifests.push(Manifest::new(&shard.configuration(env)));
         manifests.extend(shard_map::config_map(self));
         manifests.extend(shard.backup_volume());
         manifests.extend(backup_server::manifests(&self.spec, &shard.namespace, env));
@@ -121,7 +121,7 @@ impl<'a> ShardBuilder<'a> {
     }
 
     /// The configuration of PostgreSQL.
-    fn configuration(&self) -> ConfigMap {
+    fn configuration(&self, env: &Environment) -> ConfigMap {
         let files = [(pooler::PG_HBA_FILE, pooler::PG_HBA)].iter().chain(scripts::FILES);
         let files = files
             .map(|&(name, text)| (name, text.to_owned()))
@@ -131,6 +131,7 @@ impl<'a> ShardBuilder<'a> {
             .chain(pooler_role::file(self.spec))
             .chain(first_backup::file(self.spec))
             .chain(single::file(self.spec, self.status))
+            .chain(compare::file(self.spec, &self.namespace, env))
             .chain(first_copy::file(self.spec, self.status));
         ConfigMap {
             metadata: self.metadata(self.names().pg_hba()),
@@ -141,8 +142,10 @@ impl<'a> ShardBuilder<'a> {
 
     /// The backup volume, if backups are stored on one. It is kept as long as the data of the shard.
     fn backup_volume(&self) -> Option<Manifest> {
-        let template = &self.spec.backup.filesystem.as_ref()?.volume_claim_template;
-        let claim: PersistentVolumeClaim = volume::claim(self.metadata(self.spec.backup_claim()), template);
+        let filesystem = self.spec.backup.filesystem.as_ref()?;
+        let mut claim: PersistentVolumeClaim =
+            volume::claim(self.metadata(self.spec.backup_claim()), &filesystem.volume_claim_template);
+        claim.spec.get_or_insert_default().volume_name.clone_from(&filesystem.persistent_volume_name);
         let ownership = Ownership::of_data(self.spec.persistent_volume_claim_retention_policy);
         Some(Manifest::new(&claim).owned(ownership))
     }

@@ -10,8 +10,9 @@ mod tests;
 use k8s_openapi::api::core::v1::{Container, Volume};
 use kube::ResourceExt;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::v1alpha1::{MultiShard, RestoreFrom, RestoreTarget, StringMap};
+use multigres_crds::v1alpha1::{MultiShard, ResourceRequirements, RestoreFrom, RestoreTarget, StringMap};
 use multigres_planner::logins::settings_of_superuser;
+use multigres_planner::upkeep::repository::OF_RESTORE;
 
 use super::container::{env, literal};
 use super::digest::digest;
@@ -31,6 +32,8 @@ const SCRIPT: &str = concat!(
     include_str!("../pod/live/fetch.sh"),
     include_str!("../pod/jobs/restore.sh")
 );
+/// The largest requests of a Job beside running instances.
+const MODEST: [(&str, &str); 2] = [("cpu", "100m"), ("memory", "256Mi")];
 /// Number of further attempts of a drill.
 const RETRIES_OF_DRILL: i32 = 1;
 
@@ -54,6 +57,11 @@ pub fn restore(
     source: &Repository,
     environment: &Environment,
 ) -> Vec<Manifest> {
+    let shard = &if matches!(source, Repository::Volume { beside: Some(_), .. }) {
+        modest(shard)
+    } else {
+        shard.clone()
+    };
     let Some(mut work) = Work::of(shard, shard.spec.names().restore(), RETRIES) else {
         return Vec::new();
     };
@@ -61,7 +69,7 @@ pub fn restore(
     let spec = &shard.spec;
     let own = Repository::for_writers(spec, &shard.namespace().unwrap_or_default(), environment);
     let data = container(&work, "data", source, SOURCE, target(from.target.as_ref()));
-    let data = adopting(data, &work, from.source(&spec.cluster, &spec.database).1);
+    let data = adopting(data, &work, from.source(&spec.cluster, &spec.database).1, Some(from));
     // A changed request results in another backup.
     let backup = backing_up(container(&work, "backup", &own, OWN, Vec::new()), shard, &request(from));
     let volumes = [source.volume(SOURCE), own.volume(OWN)].into_iter().flatten();
@@ -83,22 +91,29 @@ pub fn recovery(shard: &MultiShard, environment: &Environment) -> Vec<Manifest> 
     let asked = serde_json::to_string(&(spec.repository(), &spec.backup.take_over_from, &claim));
     work.labels = work.labels.with(REQUEST, &digest(&asked.unwrap_or_default()));
     let own = Repository::for_writers(spec, &shard.namespace().unwrap_or_default(), environment);
-    let mut data = adopting(container(&work, "recover", &own, OWN, target(None)), &work, &spec.database);
     let size = |size: Option<&Quantity>| size.and_then(Quantity::value);
     let may_grow = size(claim.grow_up_to.as_ref()) > size(claim.resources.requests.storage.as_ref());
-    let former = spec.backup.take_over_from.as_deref().filter(|_| spec.backup.s3.is_some());
-    let settings =
-        [("NO_BACKUPS", Some(NO_BACKUPS)), ("FORMER_OWNER", former), ("MAY_GROW", may_grow.then_some("yes"))];
-    data.env
-        .get_or_insert_default()
-        .extend(settings.into_iter().filter_map(|(name, value)| Some(env(name, &literal(value?)))));
-    let backup = backing_up(container(&work, "resume", &own, OWN, Vec::new()), shard, "own");
+    let settings = [
+        ("NO_BACKUPS", Some(NO_BACKUPS)),
+        ("ACCEPTED_GAP", spec.backup.accept_gap_at.as_deref()),
+        ("MAY_GROW", may_grow.then_some("yes")),
+    ];
+    let settings = settings.map(|(name, value)| Some(env(name, &literal(value?))));
+    let [data, backup] = [("recover", target(None)), ("resume", Vec::new())].map(|(part, options)| {
+        let mut container = container(&work, part, &own, OWN, options);
+        container.env.get_or_insert_default().extend(settings.iter().flatten().cloned());
+        container
+    });
+    let (data, backup) = (
+        adopting(data, &work, &spec.database, spec.restore_from.as_deref()),
+        backing_up(backup, shard, "own"),
+    );
     let volumes = own.volume(OWN).map(|(volume, _)| volume).into_iter().chain([password(shard)]);
     manifests(&work, &own, vec![data], backup, volumes.collect())
 }
 
-/// Lets a container make restored data that of this shard. `database` is its name in the backup.
-fn adopting(mut data: Container, work: &Work<'_>, database: &str) -> Container {
+/// Lets a container make restored data that of this shard. `database` is its name in the backup, and `from` its origin.
+fn adopting(mut data: Container, work: &Work<'_>, database: &str, from: Option<&RestoreFrom>) -> Container {
     let spec = &work.shard.spec;
     // Without the shard's parameters, because a Job cannot be changed. The operator adds them later.
     let mut settings = vec![settings_of_superuser(&StringMap::new())];
@@ -114,6 +129,7 @@ fn adopting(mut data: Container, work: &Work<'_>, database: &str) -> Container {
         env("SETTINGS_OF_SUPERUSER", &literal(&settings.join(";\n"))),
         env("PG_HBA", &format!("{CONFIGURATION_PATH}/{PG_HBA_FILE}")),
     ]);
+    data.env.get_or_insert_default().extend(from.map(|from| env("REQUEST", &request(from))));
     data.volume_mounts.get_or_insert_default().push(volume::mount_read_only(PASSWORD, PASSWORD_PATH));
     data
 }
@@ -124,7 +140,7 @@ fn backing_up(mut backup: Container, shard: &MultiShard, request: &str) -> Conta
     settings.extend([
         env("TABLE_GROUP", shard.spec.in_multigres().table_group),
         env("SHARD", shard.spec.in_multigres().shard),
-        env("JOB_ID", &format!("restore-{}-{request}", shard.uid().unwrap_or_default())),
+        env("JOB_ID", &format!("{OF_RESTORE}{}-{request}", shard.uid().unwrap_or_default())),
     ]);
     settings.extend(pgbackrest::compression(&shard.spec));
     backup
@@ -136,6 +152,7 @@ fn password(shard: &MultiShard) -> Volume {
 
 /// The objects that test the newest backup of a shard.
 pub fn drill(shard: &MultiShard) -> Vec<Manifest> {
+    let shard = &modest(shard);
     let Some(work) = Work::of(shard, shard.spec.names().drill(), RETRIES_OF_DRILL) else {
         return Vec::new();
     };
@@ -143,6 +160,26 @@ pub fn drill(shard: &MultiShard) -> Vec<Manifest> {
     let drill = container(&work, "drill", &source, SOURCE, target(None));
     let volumes = source.volume(SOURCE).into_iter().map(|(volume, _)| volume).collect();
     manifests(&work, &source, Vec::new(), drill, volumes)
+}
+
+/// The shard with the requests of a Job that must find room beside running instances, which may fill their nodes. The limits stay.
+fn modest(shard: &MultiShard) -> MultiShard {
+    let mut modest = shard.clone();
+    for ResourceRequirements { requests, limits } in
+        modest.spec.pools.iter_mut().map(|pool| &mut pool.postgres.resources)
+    {
+        for (name, most) in MODEST.map(|(name, most)| (name, Quantity::from(most))) {
+            // Without a request, Kubernetes requests the limit.
+            let asked = requests.get(name).or(limits.get(name));
+            if asked.is_some_and(|asked| asked.value() > most.value()) {
+                requests.set(name, most);
+            }
+        }
+        for amounts in [requests, limits] {
+            amounts.retain(|name| !name.starts_with("hugepages-"));
+        }
+    }
+    modest
 }
 
 /// pgBackRest's options for a target.
@@ -178,6 +215,8 @@ fn container(
     mounts.extend(repository.volume(volume).map(|(_, mount)| mount));
     let settings = [recovery::restore_command(CONFIGURATION_PATH)].into_iter();
     let settings = settings.chain(recovery::wal_processes(&work.shard.spec.pods, work.pool));
+    let memory = work.pool.postgres.resources.requests.get("memory").and_then(Quantity::bytes);
+    let settings = settings.chain(memory.map(|bytes| env("MEMORY_BYTES", &bytes.to_string())));
     Container {
         args: Some([part.to_owned()].into_iter().chain(options).collect()),
         env: Some(settings.chain(repository.settings(&work.shard.spec)).collect()),

@@ -231,12 +231,13 @@
     TopologyMemberLost: |-
       etcd tolerates one failure less. With three members, the next one ends its quorum, and then no failover happens.
     CopyFailed: |-
-      The shard lacks an instance, and its backups may be unusable, so delete no other volume. **A single instance is
+      The shard lacks an instance, or all of them after [a rollback of its volumes](disasters.md#volumes-from-a-snapshot). Its
+      backups may be unusable, so delete no other volume. **A single instance is
       down, and only its former volume has the commits that were not archived**
       ([single-instance.md](single-instance.md#a-lost-volume)).
     ForeignBackups: |-
       **No backups are taken**, none expire, and no instances are added. Two clusters may archive their WAL into one
-      repository, so do not rely on a restore from it.
+      repository, so do not rely on a restore from it. After [a takeover](disasters.md#another-kubernetes-cluster), this cluster refuses clients.
     RestoreFailed: |-
       The new shard does not start. The source and its backups are not changed, but their retention waits only [for a
       limited time](backups.md#schedules-and-retention), and may then remove the backup that you need.

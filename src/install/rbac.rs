@@ -134,6 +134,8 @@ fn cluster_rules() -> Vec<Value> {
     vec![
         // Warn about volumes whose class does not exist or cannot grow.
         rule("storage.k8s.io", &["storageclasses"], WATCH),
+        // Find the released backup volume of a database that should come back.
+        rule("", &["persistentvolumes"], &["list"]),
         // Warn about pods whose priority class does not exist.
         rule("scheduling.k8s.io", &["priorityclasses"], WATCH),
         // Check that the operator is the user that the webhooks exempt.

@@ -54,27 +54,45 @@ pub async fn shell(pooler: &Pooler, script: &str, file: &str) -> Result<String, 
 
 /// Like [`shell`], with one line of input for each text, in base64. These may be longer than a command.
 pub async fn shell_with(pooler: &Pooler, script: &str, input: &[&str], file: &str) -> Result<String, Error> {
+    in_session(pooler, None, running(script, input, file), SCRIPT).await?;
+    Ok(in_session(pooler, None, reading(file), SCRIPT).await?.unwrap_or_default())
+}
+
+/// Like [`shell`], but it also works while an instance refuses clients.
+pub async fn shell_as_pooler(pooler: &Pooler, script: &str, file: &str) -> Result<String, Error> {
+    as_pooler(pooler, &running(script, &[], file), SCRIPT).await?;
+    as_pooler(pooler, &reading(file), SCRIPT).await
+}
+
+fn running(script: &str, input: &[&str], file: &str) -> String {
     let program = escape_literal(&format!("(\n{script}\n) >{file} 2>&1; echo $? >>{file}"));
     let lines: Vec<String> = input.iter().map(|text| format!("'{}'", STANDARD.encode(text))).collect();
-    let rows = format!("select pg_catalog.unnest(array[{}]::pg_catalog.text[])", lines.join(", "));
-    in_session(pooler, None, format!("copy ({rows}) to program {program}"), SCRIPT).await?;
-    let output =
-        in_session(pooler, None, format!("select pg_catalog.pg_read_file('{file}')"), SCRIPT).await?;
-    Ok(output.unwrap_or_default())
+    format!(
+        "copy (select pg_catalog.unnest(array[{}]::pg_catalog.text[])) to program {program}",
+        lines.join(", ")
+    )
+}
+
+fn reading(file: &str) -> String {
+    format!("select pg_catalog.pg_read_file('{file}')")
 }
 
 /// Runs a quick query on any instance, if possible with the pooler's own role, whose connections no client can use up.
 pub async fn ask(pooler: &Pooler, query: &str) -> Result<String, Error> {
+    as_pooler(pooler, query, BOUND).await
+}
+
+async fn as_pooler(pooler: &Pooler, query: &str, bound: Duration) -> Result<String, Error> {
     if pooler.has_own_role {
         // This role has safe settings. With others, the query would take a connection away from the pooler for good.
         let options = Some(ExecuteOptions { user: POOLER.to_owned(), ..ExecuteOptions::default() });
-        match run(pooler, ExecuteQueryRequest { query: query.to_owned(), target: None, options }, BOUND).await
+        match run(pooler, ExecuteQueryRequest { query: query.to_owned(), target: None, options }, bound).await
         {
             Err(error) if !error.is_unsent() => {}
             answer => return Ok(answer?.unwrap_or_default()),
         }
     }
-    Ok(in_session(pooler, None, query.to_owned(), BOUND).await?.unwrap_or_default())
+    Ok(in_session(pooler, None, query.to_owned(), bound).await?.unwrap_or_default())
 }
 
 /// True if a quick query is known to say so.

@@ -74,13 +74,12 @@
   script: export FREE=63; get 1 2 3; stub stat 'exit 1'; get 4 5
   prints: direct1 direct2 direct3 direct4 direct5
 
-- name: a single instance lists no directory before the newest one with a segment
+- name: an instance lists no directory before the newest one with a segment
   setup: |
-    stub uname 'echo pod'; echo id >multigres/single; segment 1 3
     stub pgbackrest 'for path; do :; done; echo "${path##*/}" >>calls; echo P00 WARN: option; ls -r "$path"'
     pushed() { at=$(printf %08X 1 "$1"); mkdir -p "archive/multigres/17-1/$at"; touch "archive/multigres/17-1/$at/$at$(printf %08d-%040d 0 0).$2"; }
-  script: pushed 0 zst; pushed 1 zst; pushed 2 zst.pgbackrest.tmp; POD=pod sh "$LIVE/single.sh" check | cut -d , -f 1; cat calls
-  prints: the volume was rolled back multigres 17-1 0000000100000002 0000000100000001
+  script: pushed 0 zst; pushed 1 zst; pushed 2 zst.pgbackrest.tmp; . "$LIVE/lib.sh"; newest_archived | cut -d / -f 3; cat calls
+  prints: 0000000100000001 multigres 17-1 0000000100000002 0000000100000001
 - name: the replay of a Job prints a line only if it has advanced
   setup: |
     eval "$(sed -n '/^is_recovered/,/^}/p' "$LIVE/../jobs/restore.sh")"; SERVER_LOG=log

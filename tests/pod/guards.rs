@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::{run, table};
 
 /// The only programs on the path of a guard.
-const PROGRAMS: &str = "cat chmod cp cut date flock grep initdb ls mkdir mktemp mv od paste pg_controldata pg_ctl pg_isready \
+const PROGRAMS: &str = "cat chmod cmp cp cut date flock grep initdb ls mkdir mktemp mv od paste pg_controldata pg_ctl pg_isready \
     pg_rewind pg_waldump pgbackrest postgres psql rm sed sh sha1sum sleep sort stat sync tail tee timeout touch truncate uname uniq";
 
 #[derive(Deserialize)]

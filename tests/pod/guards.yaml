@@ -92,25 +92,39 @@
   call: *history
   has_acted: *succeeded
 
-- name: a single instance refuses a volume that lacks an archived segment
+- name: no instance starts alone on a volume that lacks an archived segment
+  setup: &compare |
+    install compare.sh compare.sh; stub uname 'echo pod'; stub pgbackrest 'echo "$ARCHIVE" | tr / " "'; stub sleep :
+    export PEERS='pod other' TO_CATCH_UP=field DATABASE=app IS_NEW_COPY=query REQUEST= RETAINED='pod other' OTHERS_SERVE= ARCHIVE=
+    stub pg_isready false; segment 1 3; touch ../awaited-peers
+  danger: ARCHIVE=17-1/0000000100000000/000000010000000000000009-$(printf %040d 0).zst
+  call: compare.sh data
+  has_acted: *succeeded
+- name: no instance starts alone on a volume whose segment differs from the archived one
+  setup: *compare
+  danger: ARCHIVE=17-1/0000000100000000/000000010000000000000003-$(printf %040d 0).zst
+  call: compare.sh data
+  has_acted: *succeeded
+- name: no instance starts on the retained result of another restore
+  setup: *compare
+  danger: REQUEST=new; echo old >restore_request
+  call: compare.sh data
+  has_acted: *succeeded
+- name: no archived WAL is replayed on other commits
+  setup: |
+    install compare.sh compare.sh; stub uname 'echo pod'; stub postgres 'touch replayed'; segment 1 3
+    export PEERS=pod TO_CATCH_UP= REQUEST= RETAINED= OTHERS_SERVE= ARCHIVE=17-1/0000000100000000/000000010000000000000009-0
+    stub pgbackrest 'echo "$ARCHIVE" | tr / " "'; stub cmp 'echo "a b differ: byte 99, line 1"; false'; stub pg_waldump :; stub sleep :
+  danger: stub pg_waldump 'echo rmgr:'
+  call: compare.sh data
+  has_acted: test -e replayed
+
+- name: a single instance that has served refuses a copy
   setup: &single |
     install single.sh single.sh; stub uname 'echo pod'; stub pgbackrest 'echo "$ARCHIVE" | tr / " "'
     export POD=pod POOLER=id ARCHIVE=
     echo id >multigres/single; segment 1 3
     copied() { rm multigres/single; echo 'START TIMELINE: 1' >backup_label; }
-  danger: ARCHIVE=17-1/0000000100000000/000000010000000000000009-$(printf %040d 0).zst
-  call: single.sh check
-  has_acted: *succeeded
-  excused: &outage
-    pgbackrest: Otherwise, an outage of the repository would stop each single instance that restarts.
-- name: a single instance refuses a volume whose segment differs from the archived one
-  setup: *single
-  danger: ARCHIVE=17-1/0000000100000000/000000010000000000000003-$(printf %040d 0).zst
-  call: single.sh check
-  has_acted: *succeeded
-  excused: *outage
-- name: a single instance that has served refuses a copy
-  setup: *single
   danger: copied; ARCHIVE=17-1/00000002.history
   call: single.sh check
   has_acted: *succeeded
@@ -178,7 +192,7 @@
   has_acted: test -e removed
 - name: a new shard does not start on the backups of another
   setup: &bucket |
-    install check_bucket.sh bucket_errors.sh check_bucket.sh; install mark_bucket.sh bucket_errors.sh mark_bucket.sh
+    install check_bucket.sh bucket_errors.sh check_bucket.sh; install mark_bucket.sh bucket_errors.sh marks.sh mark_bucket.sh
     cd ..; rm -r pg_data; stub initdb :
     stub pgbackrest 'case $* in repo-ls) echo "$TOP" ;; repo-ls*) echo "$MARKS" ;; *create) touch marked ;; esac'
     export IS_NEW=yes MOVES_TO= OWNER=ns_own_1

@@ -69,6 +69,16 @@ fn wal_moves_in_parallel_and_only_complete_transfers_count() {
 }
 
 #[test]
+fn data_that_is_older_than_the_archive_serves_nobody() {
+    check("compare.yaml");
+}
+
+#[test]
+fn a_former_owner_refuses_clients_and_archives_their_last_commit() {
+    check("takeover.yaml");
+}
+
+#[test]
 fn initdb_uses_no_huge_pages() {
     check("initdb.yaml");
 }

@@ -26,6 +26,7 @@ pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> B
         drill: backup_setting(spec, database, |backup| backup.drill.as_ref()).cloned(),
         if_exists: backup_setting(spec, database, |backup| backup.if_exists.as_ref()).copied(),
         take_over_from: backup_setting(spec, database, |backup| backup.take_over_from.as_ref()).cloned(),
+        accept_gap_at: backup_setting(spec, database, |backup| backup.accept_gap_at.as_ref()).cloned(),
         compression: backup_setting(spec, database, |backup| backup.compression.as_ref()).copied(),
     }
 }

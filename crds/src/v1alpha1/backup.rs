@@ -37,14 +37,20 @@ pub struct Backup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compression: Option<BackupCompression>,
     /// `Restore`: a database without volumes first looks at its location. If that has backups, it comes back with all that is
-    /// archived, and goes on there. Needs `workloadRevision` 8. Default: `Refuse`, with which a bucket must be empty.
+    /// archived, and goes on there. Volumes that are older than the archive catch up. `Require` does the same, but never starts
+    /// an empty database. Both need `workloadRevision` 8. Default: `Refuse`, with which a bucket must be empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub if_exists: Option<IfExists>,
-    /// The mark of another cluster, from which this one takes its prefix in the bucket. Stop that cluster first. The
+    /// The mark of another cluster, from which this one takes its prefix in the bucket. That cluster then refuses clients. The
     /// status names the mark; see docs/disasters.md.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 200))]
     pub take_over_from: Option<String>,
+    /// The WAL position at which a database that comes back from its own backups may end, although the archive has later WAL.
+    /// All later commits are lost. The status names the position if WAL is missing or damaged, such as `0/5000000`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 3, max = 17))]
+    pub accept_gap_at: Option<String>,
 }
 
 /// The treatment of backups that a new database finds in its location.
@@ -54,6 +60,7 @@ pub struct Backup {
 pub enum IfExists {
     Refuse,
     Restore,
+    Require,
 }
 
 /// Compression of backups and of archived WAL.
@@ -72,6 +79,11 @@ impl Backup {
     /// True if the block names a location.
     pub fn has_location(&self) -> bool {
         self.filesystem.is_some() || self.s3.is_some()
+    }
+
+    /// True if a database goes on with the backups that it finds in its location.
+    pub fn restores_existing(&self) -> bool {
+        self.if_exists.is_some_and(|choice| choice != IfExists::Refuse)
     }
 
     /// The key with which the backups are encrypted, if they are.
@@ -117,6 +129,11 @@ pub struct FilesystemBackup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 20))]
     pub name: Option<String>,
+    /// The PersistentVolume that the claim binds, such as one with the backups of a lost cluster. Only for a single shard.
+    /// It cannot be changed later, except by a move to another location.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253))]
+    pub persistent_volume_name: Option<String>,
     /// The key with which pgBackRest encrypts the backups and the WAL. Keep a copy elsewhere: nothing can be restored without it.
     /// It cannot be added, changed or removed later, except by a move to another location.
     #[serde(default, skip_serializing_if = "Option::is_none")]

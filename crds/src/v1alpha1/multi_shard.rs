@@ -400,6 +400,13 @@ impl MultiShardSpec {
         RestoreRepository { s3: self.backup.s3.clone(), claim: self.backup.s3.is_none().then(claim) }
     }
 
+    /// True if the shard must not begin without backups in its own location.
+    pub fn requires_backups(&self) -> bool {
+        self.backup.if_exists == Some(super::IfExists::Require)
+            && self.restore_from.is_none()
+            && self.import_from.is_none()
+    }
+
     /// The location that still has the backups of the shard, if they are moving to that of this spec.
     pub fn former_repository<'s>(
         &self,

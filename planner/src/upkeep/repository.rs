@@ -26,6 +26,9 @@ pub const OUTDATED: Duration = Duration::from_mins(15);
 /// Time after which a failed expiry is repeated.
 const EXPIRY_INTERVAL: Duration = Duration::from_mins(5);
 
+/// The beginning of the job of a backup that a restore or a recovery takes, before its shard has an instance.
+pub const OF_RESTORE: &str = "restore-";
+
 /// The circumstances of a survey. Another one is due as soon as they change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Occasion {
@@ -85,6 +88,14 @@ impl Found {
                 }
                 chain => chain != Chain::NoBackup,
             })
+    }
+
+    /// True if the newest backup is older than the first election of its shard. A copy of it does not know that it is one, so
+    /// orchestrators could get its vote while it lacks acknowledged commits.
+    pub fn lacks_election(&self) -> bool {
+        let is_first = |backup: &StoredBackup| backup.timeline == 1 || backup.job.starts_with(OF_RESTORE);
+        let newest = self.survey.backups.iter().rfind(|backup| backup.complete);
+        newest.is_some_and(|newest| is_first(newest) && newest.timeline < self.survey.current.timeline)
     }
 
     /// True if only a new backup makes the newest commits restorable.
@@ -193,11 +204,12 @@ impl Repository {
         }
     }
 
-    /// The backup to request after a gap or a lost backup, or as the first one after a move. A lost repository waits for a
+    /// The backup to request after a gap or a lost backup, or as the first one after a move or an election. A lost repository waits for a
     /// person, who may bring it back.
     pub fn wanted(&mut self, found: &Found, archive: &Archive, state: &ShardState) -> Option<BackupType> {
         let (has_lost, is_overdue) = (found.survey.lost().is_some(), archive.failing(state.now).is_some());
-        self.requested.take_if(|_| found.chain == Chain::Whole && !has_lost);
+        let is_due = has_lost || (found.lacks_election() && !state.durability.is_single());
+        self.requested.take_if(|_| found.chain == Chain::Whole && !is_due);
         // A new pod checks that the location is empty, so one that comes later waits for the end of the move.
         let all_run = state.pools.iter().all(|pool| {
             i32::try_from(state.pods_of(pool).filter(|pod| pod.running).count()) == Ok(state.existing(pool))
@@ -208,7 +220,7 @@ impl Repository {
         let can_succeed =
             if found.survey.fault == Some(Fault::Missing) { has_moved } else { !archive.fails() };
         // If an incremental backup has failed, its base may be damaged.
-        ((found.needs_backup() || has_lost) && can_succeed && state.now.is_due(self.requested, INTERVAL))
+        ((found.needs_backup() || is_due) && can_succeed && state.now.is_due(self.requested, INTERVAL))
             .then(|| if self.requested.is_some() { BackupType::Full } else { found.survey.closing_type() })
     }
 
@@ -271,6 +283,28 @@ mod tests {
             assert_eq!(found.needs_backup(), is_urgent, "{found:?}");
             repository.end(found);
             assert!(matches!(repository.restorable(minute(0)), Some(Err(_))), "{repository:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_backup_from_before_the_first_election_lacks_it() {
+        let backup = |timeline, job: &str| StoredBackup {
+            timeline,
+            job: job.to_owned(),
+            complete: true,
+            ..StoredBackup::default()
+        };
+        for (backups, expected) in [
+            (vec![backup(1, "")], true),
+            (vec![backup(2, "nightly"), backup(3, "restore-8a3f-own")], true),
+            (vec![backup(1, ""), StoredBackup { complete: false, ..backup(4, "first") }], true),
+            (vec![backup(1, ""), backup(2, "first")], false),
+            (vec![backup(4, "restore-8a3f-own")], false),
+        ] {
+            let survey =
+                Survey { backups, current: WalFile { timeline: 4, segment: Some(9) }, ..Survey::default() };
+            let found = Found::new(survey, Occasion::default(), minute(0));
+            assert_eq!(found.lacks_election(), expected, "{found:?}");
         }
     }
 

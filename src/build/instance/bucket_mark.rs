@@ -7,7 +7,7 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::shell;
 
-use super::parameters::set_script;
+use super::parameters::{CONFIGURATION_PATH, set_script};
 use super::pgbackrest::SETTINGS;
 use crate::build::Manifest;
 use crate::topology::Owner;
@@ -16,31 +16,47 @@ use crate::topology::Owner;
 pub const FOREIGN: u8 = 3;
 /// Key of the script in the ConfigMap of a shard.
 const FILE: &str = "mark_bucket.sh";
-const SCRIPT: &str =
-    concat!(include_str!("../../pod/live/bucket_errors.sh"), include_str!("../../pod/live/mark_bucket.sh"));
+/// Key of the script with which an instance checks the mark before it archives, and gives way to a takeover.
+const HAND_OVER_FILE: &str = "hand_over.sh";
+const MARKS: &str =
+    concat!(include_str!("../../pod/live/bucket_errors.sh"), include_str!("../../pod/live/marks.sh"));
+const MARK: &str = include_str!("../../pod/live/mark_bucket.sh");
+const TAKE_OVER: &str = include_str!("../../pod/live/take_over.sh");
+const HAND_OVER: &str = include_str!("../../pod/live/hand_over.sh");
 
-/// Adds the script to the ConfigMap of a shard that is new in its bucket. It is not built with the ConfigMap, because
-/// only a running operator knows its Kubernetes cluster.
+/// Adds the scripts to the ConfigMap of a shard with a bucket. They are not built with the ConfigMap, because only a running
+/// operator knows its Kubernetes cluster.
 pub fn add_script(shard: &MultiShard, owner: &Owner, manifests: &mut [Manifest]) {
-    if shard.spec.backup.s3.is_some() && shard.spec.pods.has(Feature::Disasters) {
-        // `archive_wal.sh` reads it.
-        set_script(shard, manifests, "owner", format!("{owner}\n"));
-    }
-    let is_moving = shard.spec.former_repository(shard.status.as_ref()).is_some();
-    if (shard.is_initialized() && !is_moving) || shard.spec.backup.s3.is_none() {
+    if shard.spec.backup.s3.is_none() {
         return;
     }
-    set_script(shard, manifests, FILE, for_new_shard(owner));
+    if shard.spec.pods.has(Feature::Disasters) {
+        let script = format!("OWNER={owner}\nexport PGBACKREST_CONFIG={SETTINGS}\n{MARKS}{HAND_OVER}");
+        set_script(shard, manifests, HAND_OVER_FILE, script);
+    }
+    if !shard.is_initialized() {
+        set_script(shard, manifests, FILE, for_new_shard(owner, shard.spec.backup.take_over_from.as_deref()));
+    } else if shard.spec.former_repository(shard.status.as_ref()).is_some() {
+        set_script(shard, manifests, FILE, format!("OWNER={owner} IS_NEW=yes\n{MARKS}{MARK}"));
+    }
 }
 
-fn for_new_shard(owner: &Owner) -> String {
-    format!("OWNER={owner} IS_NEW=${{IS_NEW-yes}}\n{SCRIPT}")
+fn for_new_shard(owner: &Owner, former: Option<&str>) -> String {
+    let former = shell::quote(former.unwrap_or_default());
+    format!(
+        "OWNER={owner} IS_NEW=${{IS_NEW-yes}} AWAITS_DATA=yes FORMER_OWNER={former}\n{MARKS}{TAKE_OVER}{MARK}"
+    )
+}
+
+/// The command with which an instance follows a takeover, or its withdrawal.
+pub fn hand_over() -> String {
+    format!("sh {CONFIGURATION_PATH}/{HAND_OVER_FILE} look")
 }
 
 /// The script for a process of PostgreSQL.
 pub fn for_primary(owner: &Owner, former: Option<&str>) -> String {
     let former = shell::quote(former.unwrap_or_default());
-    format!("OWNER={owner} IS_NEW= FORMER_OWNER={former}\nexport PGBACKREST_CONFIG={SETTINGS}\n{SCRIPT}")
+    format!("OWNER={owner} IS_NEW= FORMER_OWNER={former}\nexport PGBACKREST_CONFIG={SETTINGS}\n{MARKS}{MARK}")
 }
 
 #[cfg(test)]
@@ -103,8 +119,9 @@ esac"#;
     #[test]
     fn a_prefix_is_marked_unless_it_is_that_of_another_database() {
         let (own, unsure) = (Owner::new("ns", "c", "1"), Owner::new("ns", "c", ""));
-        let (new, primary) = (for_new_shard(&own), for_primary(&own, None));
-        let taker = for_primary(&own, Some("ns_c_2"));
+        let (new, primary) = (for_new_shard(&own, None), for_primary(&own, None));
+        let (taker, named) = (for_primary(&own, Some("ns_c_2")), for_new_shard(&own, Some("ns_c_2")));
+        let recovered = format!("IS_NEW=\n{named}");
         for (what, script, before, during, code, after) in [
             ("empty", &new, "", "", 0, "ns_c_1"),
             ("created again", &new, "owner/ns_c_1/x", "", 0, "ns_c_1"),
@@ -122,13 +139,24 @@ esac"#;
             ("a takeover", &taker, "backup owner/ns_c_2/x", "", 0, "ns_c_1"),
             ("a takeover from a third", &taker, "backup owner/ns_c_3/x", "", FOREIGN, "ns_c_3"),
             ("it was taken back", &taker, "backup owner/ns_c_2/from-ns_c_1-x", "", FOREIGN, "ns_c_2"),
+            ("a return", &taker, "backup owner/ns_c_2/from-ns_c_1-pending-x", "", 0, "ns_c_1"),
             (
-                "and is restored again",
-                &format!("RESTORES=1\n{taker}"),
-                "owner/ns_c_2/from-ns_c_1-x",
+                "a late return",
+                &taker,
+                "owner/ns_c_2/from-ns_c_1-pending-x",
+                "mkdir p/owner/ns_c_2/from-ns_c_1-y",
+                FOREIGN,
+                "ns_c_2",
+            ),
+            ("a named owner without a mark", &named, "", "", 1, ""),
+            ("a new database beside a named owner", &named, "owner/ns_c_2/x", "", FOREIGN, "ns_c_2"),
+            (
+                "a recovery after a return",
+                &recovered,
+                "backup owner/ns_c_1/from-ns_c_2-pending-x owner/ns_c_2/y",
                 "",
-                0,
-                "ns_c_1",
+                FOREIGN,
+                "ns_c_1 ns_c_2",
             ),
             // The entry of an instance that has won stays.
             ("it is late", &new, "owner/ns_c_1/x", "mkdir -p p/owner/o_c_1/x", FOREIGN, "ns_c_1 o_c_1"),
@@ -137,7 +165,7 @@ esac"#;
             let ended = start(bucket.path(), script, during).wait().unwrap();
             assert_eq!((ended.code(), marks(bucket.path())), (Some(code.into()), after.to_owned()), "{what}");
         }
-        assert!(!SCRIPT.contains("$mark$"), "this ends the text in SQL");
+        assert!(!primary.contains("$mark$"), "this ends the text in SQL");
     }
 
     /// Both have found the prefix empty before either writes.
@@ -146,7 +174,7 @@ esac"#;
         let bucket = bucket("");
         let contenders = [("a", "b"), ("b", "a")].map(|(own, other)| {
             let during = format!("touch {own}; until [ -e {other} ]; do sleep 0.01; done");
-            (own, start(bucket.path(), &for_new_shard(&Owner::new(own, "c", "1")), &during))
+            (own, start(bucket.path(), &for_new_shard(&Owner::new(own, "c", "1"), None), &during))
         });
         let won =
             contenders.map(|(own, mut child)| child.wait().unwrap().success().then(|| format!("{own}_c_1")));

@@ -28,7 +28,12 @@ const SCRIPT: &str = concat!(
 /// The script and its key.
 pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option<(&'static str, String)> {
     let advice = if bucket_check::is_new(shard, status) {
-        ""
+        // Empty volumes that are older than the shard keep its Job from looking at the repository.
+        if shard.requires_backups() {
+            "With backup.ifExists: Require, correct the location of the backups"
+        } else {
+            ""
+        }
     } else if shard.former_repository(status).is_some() {
         "If no backup runs in the new location, return to the former location until this instance has its data"
     } else {
@@ -44,11 +49,12 @@ pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option
     shard.pods.has(Feature::FirstCopy).then(|| (FILE, format!("ADVICE='{advice}'\n{others}{backup}{SCRIPT}")))
 }
 
-/// Tells the script of a new shard which pods have retained volumes, so that no other pod creates an empty database.
+/// Tells the script of a new shard which pods have retained volumes, so that no other pod creates an empty database, and their
+/// data is compared with the archive in any case.
 pub fn name_retained(shard: &MultiShard, pods: &[String], manifests: &mut [Manifest]) {
     let status = shard.status.as_ref();
     if !pods.is_empty()
-        && bucket_check::is_new(&shard.spec, status)
+        && !shard.is_initialized()
         && let Some((name, script)) = file(&shard.spec, status)
     {
         set_script(shard, manifests, name, format!("RETAINED='{}'\n{script}", pods.join(" ")));
@@ -214,6 +220,16 @@ mod tests {
         let status: MultiShardStatus = from_value(json!({"initialized": "True"})).unwrap();
         assert!(file(&shard, None).unwrap().1.starts_with("ADVICE=''"));
         assert!(file(&shard, Some(&status)).unwrap().1.starts_with("ADVICE='Make"));
+    }
+
+    #[test]
+    fn no_instance_starts_without_a_backup_that_is_required() {
+        for (choice, begins) in [("Restore", true), ("Require", false)] {
+            let mut shard = shard();
+            shard.backup.if_exists = from_value(json!(choice)).unwrap();
+            let (_, output) = run_script(&file(&shard, None).unwrap().1, "", "", "", "");
+            assert_eq!(output.status.success(), begins, "{choice}: {output:?}");
+        }
     }
 
     #[test]

@@ -2,6 +2,7 @@ use multigres_crds::v1alpha1::MultigresCluster;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::build::Build;
 use crate::build::volume::BACKUP_PATH;
 
 /// The first shard of the sample cluster, with these backup settings.
@@ -156,4 +157,40 @@ fn the_script_contains_no_variables_that_kubernetes_expands() {
     let replaced =
         SCRIPT.split("$(").skip(1).filter_map(|rest| rest.split_once(')')).find(|(name, _)| word(name));
     assert_eq!(replaced, None);
+}
+
+#[test]
+fn a_job_beside_running_instances_requests_little() {
+    let mut shard = shard(&volume());
+    let large = json!({"requests": {"cpu": "50m"}, "limits": {"cpu": "8", "memory": "64Gi", "hugepages-2Mi": "16Gi"}});
+    shard.spec.pools[0].postgres.resources = serde_json::from_value(large.clone()).unwrap();
+    let modest =
+        json!({"requests": {"cpu": "50m", "memory": "256Mi"}, "limits": {"cpu": "8", "memory": "64Gi"}});
+    let restoring = |beside| {
+        let source = Repository::Volume { key: None, claim: "backups".to_owned(), path: None, beside };
+        restore(&shard, &from(&json!(null)), &source, &Environment::default())
+    };
+    for (manifests, expected) in
+        [(drill(&shard), &modest), (restoring(Some(StringMap::new())), &modest), (restoring(None), &large)]
+    {
+        let pod = pod(&manifests);
+        for container in
+            ["initContainers", "containers"].iter().filter_map(|list| pod[list].as_array()).flatten()
+        {
+            assert_eq!(container["resources"], *expected, "{}", container["name"]);
+        }
+    }
+}
+
+#[test]
+fn a_shard_that_comes_back_names_its_volume_and_its_gap() {
+    let mut backup = volume();
+    (backup["acceptGapAt"], backup["filesystem"]["persistentVolumeName"]) =
+        (json!("0/5000000"), json!("copy"));
+    let (shard, environment) = (shard(&backup), Environment::default());
+    let pod = pod(&recovery(&shard, &environment));
+    assert_eq!(variable(&pod["initContainers"][0], "ACCEPTED_GAP"), Some("0/5000000"));
+    let claim =
+        shard.build(&environment).into_iter().find(|it| it.name == shard.spec.backup_claim()).unwrap();
+    assert_eq!(claim.body["spec"]["volumeName"], "copy");
 }

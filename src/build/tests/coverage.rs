@@ -67,6 +67,8 @@ fn the_samples_cover_every_field_of_the_schema() {
     paths.retain(|path| !path.join(".").ends_with("managedSpec.dataVolumeClaimTemplate.growUpTo"));
     // `buckets.rs` tests these for each kind of repository.
     paths.retain(|path| !path.iter().any(|name| name == "encryptionKeySecretRef"));
+    // `restore/tests.rs` tests these, which only a cluster that comes back has.
+    paths.retain(|path| !path.iter().any(|name| name == "acceptGapAt" || name == "persistentVolumeName"));
     // These become a pool when a spec is read.
     paths.retain(|path| {
         !["spec.instances", "spec.storage"].iter().any(|field| path.join(".").ends_with(field))

@@ -23,7 +23,8 @@ info | '--log-level-console=off info') cat info ;;
 verify) cat verify ;;
 */backup.manifest) . ./manifests ;;
 *repo-ls*) [ ! -f files ] || cat files ;;
-*' restore') echo "$*" >>asked; [ ! -f restore ] || { cat restore; exit 75; } ;;
+*archive-get*) [ -f present ] ;;
+*' restore') echo "$*" >>asked; [ ! -f damaged ] || case $* in *--set=*) ;; *) exit 55 ;; esac; [ ! -f restore ] || { cat restore; exit 75; } ;;
 *' backup') echo "$*" >>asked; touch made ;;
 *) echo "$*" >>asked ;;
 esac"#;
@@ -76,14 +77,24 @@ fn run(arguments: &[&str], files: &[(&str, &str)]) -> Ended {
     let at = |name: &str| directory.path().join(name);
     fs::create_dir_all(at("data/pg_data/pg_wal")).unwrap();
     fs::create_dir_all(at("data/restore")).unwrap();
-    let defaults =
-        [("info", ""), ("json", "[]"), ("verify", ""), ("others", "0"), ("data/restore/result", "done")];
+    let defaults = [
+        ("info", ""),
+        ("json", "[]"),
+        ("verify", ""),
+        ("others", "0"),
+        ("free", "999999999"),
+        ("settings", ""),
+        ("data/restore/result", "done"),
+    ];
     for (name, text) in defaults.iter().chain(files) {
         fs::write(at(name), text).unwrap();
     }
-    for (name, script) in
-        [("pgbackrest", PGBACKREST), ("psql", PSQL), ("pg_ctl", PG_CTL), ("stat", "cat room")]
-    {
+    for (name, script) in [
+        ("pgbackrest", PGBACKREST),
+        ("psql", PSQL),
+        ("pg_ctl", PG_CTL),
+        ("stat", "case $3 in %a*) cat free ;; *) cat room ;; esac"),
+    ] {
         program(&at(name), &format!("cd {}\n{script}", directory.path().display()));
     }
     let path = format!("{}:{}", directory.path().display(), std::env::var("PATH").unwrap());
@@ -95,6 +106,7 @@ fn run(arguments: &[&str], files: &[(&str, &str)]) -> Ended {
         .args(arguments)
         .envs(settings)
         .env("NO_BACKUPS", NO_BACKUPS)
+        .envs(fs::read_to_string(at("settings")).unwrap().lines().filter_map(|line| line.split_once('=')))
         .envs([("DATABASE", "orders"), ("SETTINGS_OF_SUPERUSER", "do 'settings'"), ("MAY_GROW", "yes")])
         .envs([
             ("LAST_WORDS", at("words")),
@@ -370,5 +382,90 @@ fn a_recovery_asks_for_a_volume_that_has_room_for_its_backup() {
         let outcome = Outcome::read(&ended.last_words);
         assert_eq!((ended.code, outcome.needed_bytes, outcome.is_empty), (Some(code), needed_bytes, false));
         assert_eq!(Some(outcome.text.as_str()), ended.last_words.lines().next(), "people see no field");
+    }
+}
+
+/// Runs a recovery that ends at the beginning of segment 4, beside an archive up to `newest` and a backup up to `stop`.
+fn recovery(newest: u8, stop: u8, further: &[(&str, &str)]) -> Ended {
+    let json = r#"[{"annotation":{"job_id":"restore-8a3f-first"},"error":false,"info":{"repository":{"size":1},"size":9},"label":"1F","prior":null},
+        {"label":"2F","prior":null}]"#;
+    let wal = |number: u8| format!("0000000100000000{number:08X}");
+    let info = format!(
+        "wal archive min/max (17): {}/{}\nwal start/stop: {} / {}\n",
+        wal(1),
+        wal(newest),
+        wal(1),
+        wal(stop)
+    );
+    let done = ["rename", "forget", "adopt"].map(|step| format!("data/restore/{step}.done"));
+    let mut files = vec![
+        ("files", "archive backup"),
+        ("json", json),
+        ("info", info.as_str()),
+        ("manifests", "echo ."),
+        ("room", "1000000000"),
+        ("data/pg_data/pg_wal/00000002.history", "1\t0/4000000\twhy\n"),
+        ("data/pg_data/PG_VERSION", "17"),
+    ];
+    files.extend(done.iter().map(|mark| (mark.as_str(), "")).chain(further.iter().copied()));
+    run(&["recover", "--type=default"], &files)
+}
+
+#[test]
+fn a_recovery_ends_at_a_gap_only_in_the_last_batch_or_on_request() {
+    const LOST: (i32, &str) = (0, "Later commits are lost: WAL is missing from 0/4000000 on");
+    const WAITS: (i32, &str) = (1, "backup.acceptGapAt: 0/4000000");
+    for (newest, stop, further, (code, words)) in [
+        (4, 2, None, (0, "backup \n")),
+        (12, 2, None, LOST),
+        (13, 2, None, WAITS),
+        (8, 6, None, WAITS),
+        // The segment is there, so something else has ended the replay.
+        (8, 2, Some(("present", "")), WAITS),
+        (99, 6, Some(("settings", "ACCEPTED_GAP=0/4000000")), LOST),
+        (99, 2, Some(("settings", "ACCEPTED_GAP=0/3000000")), WAITS),
+    ] {
+        let ended = recovery(newest, stop, further.as_slice());
+        assert!(
+            ended.code == Some(code) && ended.last_words.contains(words),
+            "{newest} {further:?}: {}",
+            ended.last_words
+        );
+    }
+}
+
+#[test]
+fn a_recovery_passes_over_a_damaged_backup() {
+    let ended = recovery(4, 2, &[("damaged", "")]);
+    assert!(
+        ended.code == Some(0) && ended.asked.contains("--set=1F "),
+        "{}: {}",
+        ended.asked,
+        ended.last_words
+    );
+}
+
+#[test]
+fn a_recovery_that_fills_its_volume_asks_for_a_larger_one() {
+    let ended = recovery(6, 2, &[("free", "1000")]);
+    assert_eq!((ended.code, Outcome::read(&ended.last_words).needed_bytes), (Some(1), Some(1431 << 20)));
+}
+
+#[test]
+fn a_recovery_returns_only_the_result_of_its_own_request() {
+    for (asked, made_by, is_served) in [
+        ("", Some("other"), true),
+        ("same", Some("same"), true),
+        ("same", Some("other"), false),
+        ("first", Some("other"), false),
+        ("first", None, true),
+        ("same", None, false),
+    ] {
+        let setting = format!("REQUEST={asked}");
+        let mut files = vec![("settings", setting.as_str())];
+        files.extend(made_by.map(|digest| ("data/pg_data/restore_request", digest)));
+        let ended = recovery(4, 2, &files);
+        assert_eq!(ended.code == Some(0), is_served, "{asked} {made_by:?}: {}", ended.last_words);
+        assert_eq!(ended.controlled.is_empty(), !is_served, "{asked} {made_by:?}");
     }
 }

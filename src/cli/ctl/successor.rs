@@ -137,7 +137,10 @@ pub fn manifest(
 
 /// Removes the settings with which the new cluster would start from backups that it finds, and not from the old cluster.
 fn forget_recovery(backup: &mut Option<Backup>) {
-    *backup = backup.take().map(|backup| Backup { if_exists: None, take_over_from: None, ..backup });
+    if let Some(backup) = backup {
+        (backup.if_exists, backup.take_over_from, backup.accept_gap_at) = (None, None, None);
+        backup.filesystem.iter_mut().for_each(|volume| volume.persistent_volume_name = None);
+    }
     // Admission refuses an empty section.
     backup.take_if(|backup| *backup == Backup::default());
 }

@@ -170,6 +170,7 @@ fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
     shard.connection_secret.clone_from(&wanted.connection_secret);
     shard.backup.if_exists = wanted.backup.if_exists;
     shard.backup.take_over_from.clone_from(&wanted.backup.take_over_from);
+    shard.backup.accept_gap_at.clone_from(&wanted.backup.accept_gap_at);
     shard.backup.schedules.clone_from(&wanted.backup.schedules);
     shard.backup.retention.clone_from(&wanted.backup.retention);
     shard.backup.drill.clone_from(&wanted.backup.drill);

@@ -19,7 +19,7 @@ use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, Truth, condition};
 use multigres_planner::backup::part;
-use multigres_planner::backup::survey::{Chain, Fault};
+use multigres_planner::backup::survey::Chain;
 use multigres_planner::shard::{Activity, BackupRequest, BackupStep, Backups, Decision, ShardState};
 use multigres_planner::upkeep::repository::Found;
 
@@ -37,7 +37,7 @@ use crate::status::backups::BACKED_UP;
 use crate::topology::{Access, Expiry, PoolerId, Roles};
 
 pub use self::archive::check as check_archive;
-pub use self::mark::{foreign_prefix, stranger};
+pub use self::mark::{foreign_prefix, is_confirmed, stranger};
 pub use self::report::BackupReport;
 pub use self::schedules::ensure_full;
 
@@ -55,12 +55,21 @@ pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) -> Backups {
             .restorable(now)
             .filter(|result| !is_moving(shard) && (result.is_err() || known.coverage.proves_restore)),
         backlog: known.archive.backlog(now),
-        is_urgent: known.repository.found.as_ref().is_some_and(|found| found.needs_backup()),
+        is_urgent: known
+            .repository
+            .found
+            .as_ref()
+            .is_some_and(|found| found.needs_backup() || lacks_election(shard, found)),
         is_moving: is_moving(shard),
         is_misled: known.repository.current().is_some_and(|found| matches!(found.chain, Chain::Misled(_))),
         requests: Vec::new(),
     });
     Backups { requests: requests(shard, cx), ..backups }
+}
+
+/// True if a shard with elections has no backup from after its first one.
+fn lacks_election(shard: &MultiShard, found: &Found) -> bool {
+    found.lacks_election() && !shard.spec.durability_policy.is_single()
 }
 
 /// True until the location in the spec has a backup, if the shard had another one.
@@ -153,7 +162,7 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
     let wanted =
         cx.memory.backups.known(shard, |known| known.repository.wanted(&found, &known.archive, state));
     if let Some(type_) = wanted
-        && schedules::request_for_gap(shard, cx, type_, found.survey.fault == Some(Fault::Missing)).await
+        && schedules::request_for(shard, cx, type_, &found).await
     {
         cx.memory.backups.known(shard, |known| known.repository.requested = Some(state.now));
     }

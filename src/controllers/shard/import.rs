@@ -6,10 +6,13 @@ mod report;
 use std::sync::Arc;
 
 use k8s_openapi::api::batch::v1::Job;
+use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::{Api, ApiResource, Patch};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{ImportFrom, ImportStatus, ImportStep, MultiShard, Truth};
+use multigres_crds::v1alpha1::{
+    self, ImportFrom, ImportStatus, ImportStep, MultiShard, MultiShardStatus, RECOVERED, Truth,
+};
 use multigres_planner::import::{self, Found, Next, Stage, Task};
 use multigres_planner::shard::ShardState;
 use serde_json::json;
@@ -47,6 +50,11 @@ pub fn importer(source: &MultiShard, cx: &Context) -> Option<String> {
             && other.spec.import_from.as_deref().is_some_and(|from| is_source(source, other, from))
     };
     cx.stores.shards.find(follows).map(|other| other.name_any())
+}
+
+/// True if a shard has its data from its own backups.
+fn has_come_back(status: &MultiShardStatus) -> bool {
+    v1alpha1::condition(&status.conditions, RECOVERED).is_some_and(|it| it.status == Truth::True.as_str())
 }
 
 fn is_source(source: &MultiShard, of: &MultiShard, from: &ImportFrom) -> bool {
@@ -160,6 +168,12 @@ impl<'a> Importer<'a> {
             None => false,
         };
         let from = shard.spec.import_from.as_deref();
+        let copied = found.record.as_ref().and_then(|record| Timestamp::from_second(record.copied?).ok());
+        let earlier = copied.filter(|copied| shard.creation_timestamp().is_some_and(|made| *copied < made.0));
+        let is_of_other = from.is_some_and(|from| match &found.record {
+            Some(record) => copied == earlier && !record.fulfills(from),
+            None => shard.status.as_ref().is_some_and(has_come_back),
+        });
         let progress = match import::next(from, &found, is_backed_up) {
             // A check must see the image that the spec asks for.
             Next::Run(..) if found.record.is_none() && self.job.is_none() && seen.has_work() => {
@@ -174,10 +188,16 @@ impl<'a> Importer<'a> {
                 }
                 Progress::Ended(stage)
             }
+            Next::Ended(_) | Next::Ignore if is_of_other => Progress::OfOtherRequest,
             Next::Ended(stage) => Progress::Ended(stage),
             Next::Ignore => Progress::Ignored,
         };
-        Ok(report::status(&self.name, &found, is_backed_up, progress))
+        let mut status = report::status(&self.name, &found, is_backed_up, progress);
+        if let Some(copied) = earlier.filter(|_| status.step == ImportStep::Done) {
+            status.message +=
+                &format!(" Its copy is that of {copied}, from before this database was created.");
+        }
+        Ok(status)
     }
 
     async fn read(&self) -> Result<Found, Obstacle> {

@@ -59,9 +59,16 @@ impl Memory {
         self.results.lost.is_some()
     }
 
-    /// True if clients cannot connect, because the main database does not exist.
-    pub fn is_dropped(&self) -> bool {
+    /// True if clients cannot connect, because the main database does not exist, or the primary keeps them out.
+    pub fn refuses_clients(&self, primary: Option<&String>) -> bool {
+        let answer = primary.and_then(|pod| self.results.answers.get(pod));
         self.results.is_dropped
+            || answer.is_some_and(|it| it.is_primary && (it.awaits_standby || it.is_taken_over))
+    }
+
+    /// True if the primary has given way to another cluster.
+    pub fn is_taken_over(&self) -> bool {
+        self.results.answers.values().any(|answer| answer.is_primary && answer.is_taken_over)
     }
 
     /// The last answer of a pod.
@@ -104,7 +111,9 @@ pub fn follow(
     });
     let reload =
         wanted.map(|wanted| reload::progress(shard, cx, state, wanted, &answers)).unwrap_or_default();
-    let is_hurried = reload.is_imminent || (may_grow && space::fills_quickly(shard, cx, state.now));
+    let is_hurried = reload.is_imminent
+        || answers.values().any(|answer| answer.is_primary && answer.awaits_standby)
+        || (may_grow && space::fills_quickly(shard, cx, state.now));
     // The first backup of a shard is made before its tables exist.
     let has_begun = state.roles.primary.is_some() || state.roles.promised > Some(0);
     cx.memory.with(shard, |known| {
@@ -185,6 +194,7 @@ impl Inspector<'_> {
                 None => {}
             }
         }
+        settings::follow_takeover(self, &results.answers).await;
         // Standbys may lag, so they count only without a primary.
         let has_primary = answers.iter().any(|&(is_primary, _)| is_primary);
         answers.retain(|&(is_primary, _)| is_primary || !has_primary);

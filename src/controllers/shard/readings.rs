@@ -47,7 +47,7 @@ pub async fn follow(
     if !decision.unregistered.is_empty() && state.roles.primary.is_none() {
         state.roles.serving_writes = Truth::Unknown;
     }
-    if cx.memory.with(shard, |known| known.inspection.is_dropped()) {
+    if cx.memory.with(shard, |known| known.inspection.refuses_clients(state.roles.primary.as_ref())) {
         (state.roles.serving_writes, decision.proven_roles) = (Truth::False, None);
     }
     let are_ready = state.pods.iter().filter(|pod| pod.ready).count() >= state.pod_names().len();

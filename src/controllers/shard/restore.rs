@@ -4,6 +4,8 @@ pub mod drill;
 pub mod job_message;
 pub mod recovery;
 
+mod former_volume;
+
 use std::collections::BTreeMap;
 use std::mem;
 use std::sync::Arc;

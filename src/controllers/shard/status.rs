@@ -67,12 +67,17 @@ pub fn report(
         || inspected.is_hurried
         || (is_changing && troubles.is_empty());
     let repository = backups.as_ref().and_then(|backups| backups.repository.clone());
+    let first_backup = backups.as_ref().filter(|backups| backups.awaits_first).map(|backups| Requirement {
+        met: Truth::False,
+        reason: Reason::AwaitingFirstBackup,
+        message: backups.condition.message.clone(),
+    });
     let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
     let stuck = stuck_pod(&pods, state.time).filter(|_| !is_moving);
     let wait = decision.rollout_wait.or_else(|| state.growth.clone().map(Wait::Growth));
     let report = Report {
         troubles: troubles.into_iter().chain(import.as_ref().and_then(import::trouble)).collect(),
-        requirements: vec![serving, following],
+        requirements: [serving, following].into_iter().chain(first_backup).collect(),
         awaits: readings
             .steps
             .or(stuck)

@@ -44,11 +44,13 @@ pub async fn of_database(
     reserve::keep_free(shard, cx, state).await;
     act::deregister(shard, cx, state, &decision.departures).await;
     pass.result.troubles.extend(register_poolers(shard, cx, &decision.unregistered).await.err());
-    let (extensions, logins) = if import::is_unfinished(import.as_ref()) || facts.is_consensus_lost {
-        Default::default()
-    } else {
-        (extensions::apply(shard, cx, state).await, logins::apply(shard, cx, &state.roles).await)
-    };
+    let is_closed = cx.memory.with(shard, |known| known.inspection.is_taken_over());
+    let (extensions, logins) =
+        if import::is_unfinished(import.as_ref()) || facts.is_consensus_lost || is_closed {
+            Default::default()
+        } else {
+            (extensions::apply(shard, cx, state).await, logins::apply(shard, cx, &state.roles).await)
+        };
     let initialized =
         if restore.trouble.is_some() { Truth::False } else { initialized(shard, cx, state, pass.built) };
     let backups = match initialized {

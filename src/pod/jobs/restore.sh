@@ -15,6 +15,8 @@ STATE=/data/restore
 SOCKETS=/data/pg_sockets
 export PGDATA=/data/pg_data
 SERVER_LOG=$STATE/postgresql.log
+# The digest $REQUEST of the `restoreFrom` that has made the data. It is a part of each later backup.
+MADE_BY=$PGDATA/restore_request
 
 # The environment has the settings of the repository. But the script that fetches WAL needs a configuration file.
 export PGBACKREST_CONFIG=/data/pgbackrest/pgbackrest.conf PGBACKREST_STANZA=multigres PGBACKREST_PROCESS_MAX=4
@@ -62,6 +64,11 @@ start() {
         "-c log_min_error_statement=panic -c lc_messages=C -c hot_standby=off" \
         "-c log_min_messages=warning -c log_error_verbosity=default -c statement_timeout=0" \
         "-c cron.launch_active_jobs=off -c 'log_line_prefix=%m [%p] '" "$@"
+    # The Job may request less memory than an instance, and no huge pages.
+    most=$((${MEMORY_BYTES:-0} / 2 / 8192))
+    pages=$(postgres -C shared_buffers) || pages=0
+    [ "$most" = 0 ] || [ "$pages" -le "$most" ] || set -- "-c shared_buffers=$most" "$@"
+    set -- '-c huge_pages=off' "$@"
     pg_ctl start --silent --wait --timeout=8640000 --pgdata="$PGDATA" --log="$SERVER_LOG" --options="$*" || return 1
     runs=yes
 }
@@ -72,9 +79,9 @@ stop() {
 }
 
 # Waits until the recovery has finished. Fails if PostgreSQL exits first. The retention of the source waits while this
-# prints progress.
+# prints progress. The arguments are further options.
 is_recovered() {
-    start -c archive_mode=off || return 1
+    start -c archive_mode=off "$@" || return 1
     round=0 told=''
     until [ "$(sql template1 --command='SELECT pg_catalog.pg_is_in_recovery()' 2>/dev/null)" = f ]; do
         pg_ctl status --pgdata="$PGDATA" >/dev/null || return 1
@@ -86,45 +93,113 @@ is_recovered() {
     done
 }
 
-# Prints why WAL in the repository was not replayed. PostgreSQL treats WAL that it cannot fetch or read as the end of the WAL.
+# Sets $at to the position at which the recovery has ended, and $last to its segment. The last line of the new timeline's
+# history has the previous timeline and that position.
+find_end() {
+    for history in "$PGDATA"/pg_wal/*.history; do :; done
+    read -r timeline at _ <<END
+$(tail -n 1 "$history")
+END
+    last=$(segment_at "$timeline" $((0x${at%/*} << 8 | 0x${at#*/} >> 24)))
+}
+
+# Prints the name of the segment with timeline $1 and number $2.
+segment_at() {
+    printf '%08X%08X%08X' "$1" $(($2 >> 8)) $(($2 & 255))
+}
+
+# Prints the name of the segment that follows $last by $1.
+after_last() {
+    segment_at "$timeline" $(((0x${at%/*} << 8 | 0x${at#*/} >> 24) + $1))
+}
+
+# Prints why WAL was not replayed, from the log $1. PostgreSQL treats WAL that it cannot fetch or read as the end of the WAL.
 # Only zeros are a real end: an abandoned timeline ends with them.
 unread() {
     # The name of a restore point may look like an error.
-    sed '/LOG: *\(starting point-in-time recovery to\|recovery stopping at restore point\) "/d' "$SERVER_LOG" >"$STATE/replay"
+    sed '/LOG: *\(starting point-in-time recovery to\|recovery stopping at restore point\) "/d' "$1" >"$STATE/replay"
     if grep ' ERROR: \[' "$STATE/replay" >"$STATE/errors"; then
         echo "WAL cannot be fetched: $(last_error "$STATE/errors")"
-    elif grep 'LOG: .*\(invalid\|incorrect\|unexpected\|out-of-sequence\) ' "$STATE/replay" >"$STATE/errors" &&
-        grep -v 'got 0$\|magic number 0000 ' "$STATE/errors" | sed 's/.*LOG: */WAL is damaged: /' | grep .; then
-        :
-    elif [ -n "$runs" ] && [ "$1" = --type=default ]; then
-        # The last line of the new timeline's history has the previous timeline and the position of the switch.
-        for history in "$PGDATA"/pg_wal/*.history; do :; done
-        tail -n 1 "$history" | (
-            read -r timeline at _
-            read -r newest <"$STATE/newest" || exec echo 'the WAL in the repository cannot be listed'
-            last=$(printf '%08X%08X%08X' "$timeline" "0x${at%/*}" "$((0x${at#*/} >> 24))")
-            # Names begin with the timeline. PostgreSQL finds no timeline after one whose history file is missing.
-            expr "$newest" \<= "$last" >/dev/null ||
-                echo "WAL is missing from $at on, although there is a later segment, ${newest%+}"
-        )
+    elif grep 'LOG: .*\(invalid\|incorrect\|unexpected\|out-of-sequence\) ' "$STATE/replay" >"$STATE/errors"; then
+        grep -v 'got 0$\|magic number 0000 ' "$STATE/errors" | sed 's/.*LOG: */WAL is damaged: /'
     fi
 }
 
-# Fetches a backup or its missing part, and replays the WAL. On failure, sets $ended to the reason.
-replay() {
+# True if the archive lacks the next segment, and has only a few later ones, which no backup needs. An instance pushes up to
+# eight at once, and they arrive in any order.
+is_in_last_batch() {
+    read -r backed_up <"$STATE/backed-up" && expr "$backed_up" \<= "$last" >/dev/null &&
+        expr "$newest" \<= "$(after_last 8)" >/dev/null && ! is_full || return 1
+    for further in 0 1; do
+        pgbackrest --log-level-console=off archive-get "$(after_last "$further")" "$STATE/probe" || return $(($? != 1))
+    done
+    return 1
+}
+
+# Judges a recovery without a target that has promoted the data. Sets $ended if it must not count, and $gap if it lacks WAL.
+judge_end() {
+    find_end
+    read -r newest <"$STATE/newest" || { ended=${ended:-the WAL in the repository cannot be listed} && return; }
+    # Names begin with the timeline. PostgreSQL finds no timeline after one whose history file is missing.
+    if [ -z "$ended" ] && expr "$newest" \> "$last" >/dev/null; then
+        ended="WAL is missing from $at on, although there is a later segment, ${newest%+}"
+        [ "$part" != recover ] || ! is_in_last_batch || gap=$ended ended=''
+    fi
+    [ -n "$ended" ] && [ "$part" = recover ] || return 0
+    if [ "${ACCEPTED_GAP:-}" = "$at" ]; then
+        gap=$ended ended=''
+    else
+        ended="$ended. Bring it back, or give up all later commits with backup.acceptGapAt: $at"
+    fi
+}
+
+# The source continues to archive. The replay must reach at least the segment that is the newest now. It must get past the last
+# one of each backup, which is marked with a +, and may have been deleted with that backup.
+note_newest() {
+    pgbackrest --log-level-console=off info | sed -n 's|^ *wal archive min/max .*/||p; s|^ *wal start/stop: .*/ \(.*\)|\1+|p' |
+        sort >"$STATE/ends"
+    tail -n 1 "$STATE/ends" >"$STATE/newest"
+    sed -n '/+$/p' "$STATE/ends" | tail -n 1 >"$STATE/backed-up"
+}
+
+# Fails if the backups are not the result of the manifest's `restoreFrom`. Data from release 7c464ec2 does not name its request,
+# but its first backup does.
+check_request() {
+    if [ -e "$MADE_BY" ]; then
+        ! grep -qxF "$REQUEST" "$MADE_BY" || return 0
+    else
+        ! pgbackrest --output=json --log-level-console=off info | grep -q "\"job_id\":\"restore-[^\"]*-$REQUEST\"" || return 0
+    fi
+    fail 'the backups in its own location are not the result of this restoreFrom. To restore anew, give the database another name or location. To go on with them, remove restoreFrom'
+}
+
+# Fetches a backup or its missing part. Sets $is_unusable if a recovery should try an older one.
+load() {
+    is_unusable='' code=0
     if [ "$(cat "$STATE/fetched" 2>/dev/null)" != "$*" ]; then
         rm -f "$STATE/fetched" "$SERVER_LOG"
-        fetch "$@"
-        # The source continues to archive. The replay must reach at least the segment that is the newest now. It must get past
-        # the last one of each backup, which is marked with a +, and may have been deleted with that backup.
-        pgbackrest --log-level-console=off info | sed -n 's|^ *wal archive min/max .*/||p; s|^ *wal start/stop: .*/ \(.*\)|\1+|p' |
-            sort | tail -n 1 >"$STATE/newest"
+        fetch "$@" || code=$?
+        # These codes stand for a wrong checksum and a missing file.
+        case $part/$code in */0) ;; recover/26 | recover/55) is_unusable=yes && return ;; *) exit "$code" ;; esac
+        note_newest
         line "$*" >"$STATE/fetched"
     fi
+    [ "$part" != recover ] || [ -z "${REQUEST:-}" ] || check_request
+}
+
+# Loads a backup, and replays the WAL. On failure, sets $ended to the reason.
+replay() {
+    load "$@"
+    [ -z "$is_unusable" ] || { ended="the backup is damaged: $(last_error "$STATE/multigres-restore.log")" && return; }
     is_recovered || runs=
-    ended=$(unread "$@")
-    [ -n "$ended$runs" ] || ended=$(last_error "$SERVER_LOG")
-    [ -n "$ended$runs" ] || ended='PostgreSQL has exited without an error message'
+    ended=$(unread "$SERVER_LOG") gap=''
+    if [ -n "$runs" ]; then
+        [ "$1" != --type=default ] || judge_end
+    else
+        [ "$part" != recover ] || ! grep -q 'WAL ends before end of online backup' "$SERVER_LOG" || is_unusable=yes
+        [ -n "$ended" ] || ended=$(last_error "$SERVER_LOG")
+        [ -n "$ended" ] || ended='PostgreSQL has exited without an error message'
+    fi
     [ -z "$ended" ] || rm "$STATE/fetched"
 }
 
@@ -171,6 +246,9 @@ recover() {
         # An older backup leads to the same data, because the replay must reach the newest segment.
         find_sets
         replay "$@" ${lost:+"--set=${sets%% *}"}
+        for set in ${sets#* }; do
+            [ -z "$is_unusable" ] || replay "$@" --set="$set"
+        done
         ;;
     *) replay "$@" ;;
     esac
@@ -181,7 +259,25 @@ recover() {
     *) fail "$ended" ;;
     esac
     set=$(sed -n 's/.*restore backup set \([^,]*\),.*/\1/p' "$STATE/multigres-restore.log" | tail -n 1)
-    echo "backup $set${until:+, WAL to $until}" >"$STATE/result"
+    silence=$(cat "$STATE/silence" 2>/dev/null) || silence=
+    line "backup $set${until:+, WAL to $until}${gap:+. Later commits are lost: $gap}${silence:+. $silence}" >"$STATE/result"
+}
+
+# Shows that the backups can be restored, while their former owner goes on. No WAL reaches this target, so the data is not
+# promoted, and only the owner's last WAL is left to replay.
+prove() {
+    find_sets
+    load "$@" ${lost:+"--set=${sets%% *}"}
+    if [ -z "$is_unusable" ]; then
+        is_recovered -c recovery_target_lsn=FFFFFFFF/0 || runs=
+        if read -r newest <"$STATE/newest" && [ -z "$(unread "$SERVER_LOG")" ] && grep -qF "restored log file \"${newest%+}\"" "$SERVER_LOG"; then
+            sed -i '/last completed transaction/!d' "$SERVER_LOG"
+            return
+        fi
+    fi
+    recover "$@"
+    stop
+    rm "$STATE/fetched"
 }
 
 # Renames the database. A database named `postgres` must remain, because programs connect to it.
@@ -249,6 +345,7 @@ SQL
     sql template1 --command='UPDATE pg_catalog.pg_subscription SET subenabled = false'
     cp "$PG_HBA" "$PGDATA/pg_hba.conf"
     rm -rf "$PGDATA/multigres"
+    [ "$part" != data ] || line "${REQUEST:-}" >"$MADE_BY"
 }
 
 # Checks tables and indexes for inconsistencies, and reads all pages.
@@ -268,9 +365,10 @@ WHERE (backup -> 'annotation' ->> 'job_id' IS NOT DISTINCT FROM :'job' AND backu
 SQL
 }
 
-# Marks a prefix in a bucket as that of this cluster, and fails if it has the mark of another one.
+# Marks a prefix in a bucket as that of this cluster, and fails if it has the mark of another one. See `mark_bucket.sh`.
 claim() {
-    [ ! -e /etc/pgctld/mark_bucket.sh ] || said=$(sh /etc/pgctld/mark_bucket.sh) || fail "$said"
+    said=
+    [ ! -e /etc/pgctld/mark_bucket.sh ] || said=$(sh /etc/pgctld/mark_bucket.sh "$@") || fail "$said"
 }
 
 # Removes leftovers of earlier pods: WAL without a backup, which would conflict with the new timeline, the backup of an
@@ -323,14 +421,33 @@ backup() {
     [ "$(count true)" = 1 ] || fail 'the backup is not complete'
 }
 
-# Takes the repository for this cluster. Its former owner has a minute to notice.
-take_over() {
+# Sets $former to the mark of the former owner, if that still has the repository.
+find_former() {
     [ "${PGBACKREST_REPO1_TYPE:-}" != s3 ] || [ -e /etc/pgctld/mark_bucket.sh ] || fail 'the mark of this cluster is not known yet'
-    # The former owner goes on if this cluster cannot read its backups.
-    check_key
-    export IS_NEW='' RESTORES=1
-    claim
-    [ -z "${FORMER_OWNER:-}" ] || sleep 60
+    claim look
+    former=$said
+    # If that owner has taken the repository back, it has later commits than the data here.
+    [ -z "$former" ] || [ ! -e "$STATE/silence" ] || rm -f "$STATE"/*.done "$STATE/fetched" "$STATE/silence"
+}
+
+# Takes the repository for this cluster, and notes what its former owner may not have archived.
+take_over() {
+    claim take
+    line "$said" >"$STATE/silence"
+    [ ! -e "$STATE/fetched" ] || note_newest
+}
+
+ask_for_room() {
+    line "the volume is too small, and grows to $1 bytes"
+    line "needs-bytes=$1"
+}
+
+report_full() {
+    if [ -n "${MAY_GROW:-}" ]; then
+        ask_for_room $(($(stat -f -c '%b * %S' /data) * 3 / 2))
+    else
+        line 'the volume is full. Ask for more storage, or raise growUpTo'
+    fi
 }
 
 # Only a repository that can be listed, and has nothing of pgBackRest, counts as empty.
@@ -341,6 +458,7 @@ look() {
         case $file in archive | backup) break ;; *) file='' ;; esac
     done
     if [ -z "$files" ] || [ -z "$file" ]; then
+        claim take
         touch "$STATE/empty"
         line "$NO_BACKUPS" >"$STATE/result"
         exit 0
@@ -348,9 +466,7 @@ look() {
     check_key
     size=$(backups | tail -n 1 | cut -d ' ' -f 2)
     [ -n "$size" ] || fail 'the repository has files, but no backup can be read. Repair it, or use another location for a new database'
-    room=$(($(stat -f -c '%b * %S' /data))) needed=$((size * 3 / 2))
-    [ -z "${MAY_GROW:-}" ] || [ "$room" -gt $((size * 5 / 4)) ] ||
-        fail "$(printf '%s\n' "the volume is too small, and grows to $needed bytes" "needs-bytes=$needed")"
+    [ -z "${MAY_GROW:-}" ] || [ $(($(stat -f -c '%b * %S' /data))) -gt $((size * 5 / 4)) ] || fail "$(ask_for_room $((size * 3 / 2)))"
 }
 
 # Adds a backup of the new timeline. Instances start from the newest one, and the older ones have the former cohort.
@@ -371,9 +487,12 @@ resume() {
 
 part=$1
 shift
+case $part in recover | resume) export IS_NEW='' WHEN_FULL=report_full ;; esac
 if [ "$part" = recover ]; then
-    take 'mark the repository' take_over
+    run 'read the mark' find_former
     run 'look for backups' look
+    [ -z "$former" ] || run 'prove a restore' prove "$@"
+    run 'mark the repository' take_over
 fi
 case $part in
 data | recover)
@@ -395,7 +514,6 @@ backup)
     ;;
 resume)
     [ ! -e "$STATE/empty" ] || exit 0
-    export IS_NEW=''
     run 'check the mark' claim
     take 'make the first backup' resume
     ;;

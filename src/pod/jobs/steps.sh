@@ -38,7 +38,12 @@ last_error() {
     sed -n '/^ /d; /FATAL: *the database system is /d; s/\(ERROR\|FATAL\|PANIC\|error\): *\(\[[0-9]*\]: *\)\{0,1\}/\n/; s/.*\n//p' "$1" | tail -n 1
 }
 
-# Writes the termination message.
+# True if the volume has hardly any room. Failed writes leave some, and their errors may not have reached a log.
+is_full() {
+    [ $(($(stat -f -c '%a * %S' "$STATE"))) -lt 50000000 ] || grep -qs 'No space left on device' "$STATE/output" "${SERVER_LOG:-}"
+}
+
+# Writes the termination message. If the volume is full, the function $WHEN_FULL prints it.
 finish() {
     code=$?
     [ "$code" = 0 ] || [ ! -f "${SERVER_LOG:-}" ] || tail -n 30 "$SERVER_LOG"
@@ -57,6 +62,7 @@ finish() {
         [ -z "$cause" ] || code=1
         line "$step: ${why:-ended with code $code}${cause:+ ($cause)}" >"$LAST_WORDS"
     fi
+    [ "$code" = 0 ] || [ -z "${WHEN_FULL:-}" ] || ! is_full || "$WHEN_FULL" >"$LAST_WORDS"
     exit "$code"
 }
 

@@ -13,21 +13,13 @@ shift
 
 # Fails once another cluster has taken the bucket over. That one waits for longer than an answer counts here.
 is_owner() {
-    IFS=. read -r now _ </proc/uptime && read -r owner <"${0%/*}/owner" || return
-    [ ! -s "$OWN_SETTINGS/owned" ] || { read -r since <"$OWN_SETTINGS/owned" && [ $((now - since)) -lt 30 ] && return; }
-    marks=$("$1" "$2" "$3" --log-level-console=off --log-level-stderr=error repo-ls owner) || return
-    is_foreign=
-    for mark in $marks; do
-        # The last part of a mark may be unknown.
-        case $owner in "$mark" | "${mark%_*}_") is_foreign= && break ;; esac
-        [ "$mark" != "${owner%_*}_" ] || { is_foreign= && break; }
-        case $mark in *_*_*) is_foreign=$mark ;; esac
-    done
-    [ -z "$is_foreign" ] || { echo "WAL is not archived, because the bucket is marked for $is_foreign" >&2 && return 1; }
-    echo "$now" >"$OWN_SETTINGS/owned"
+    IFS=. read -r now _ </proc/uptime || return
+    [ -e "$TAKEN_OVER" ] || [ ! -s "$OWN_SETTINGS/owned" ] ||
+        { read -r since <"$OWN_SETTINGS/owned" && [ $((now - since)) -lt 30 ] && return; }
+    sh "${0%/*}/hand_over.sh" >&2 && echo "$now" >"$OWN_SETTINGS/owned"
 }
 
-[ -z "${OWN_SETTINGS:-}" ] || [ ! -e "${0%/*}/owner" ] || is_owner "$@" || exit 1
+[ -z "${OWN_SETTINGS:-}" ] || [ ! -e "${0%/*}/hand_over.sh" ] || is_owner || exit 1
 [ ! -d "$PREFETCHED" ] || rm -rf "$PREFETCHED"
 
 # The newest segment is left to PostgreSQL, so that `pg_stat_archiver` shows it.

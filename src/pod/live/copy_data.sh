@@ -74,6 +74,13 @@ check_policy() {
     fi
 }
 
+# Fails if the data may be older than the archive, or is not the requested one. See `compare.sh`.
+compare() {
+    [ ! -f "${0%/*}/compare.sh" ] || why=$(RETAINED=${RETAINED:-} OTHERS_SERVE=${OTHERS_SERVE:-} sh "${0%/*}/compare.sh" "$1") ||
+        fail "${why:-its data could not be compared with the archive. See the log of this container}"
+    rm -f "$AWAITED_PEERS"
+}
+
 # Makes the data an unfinished copy, of which pgBackRest replaces the files that differ.
 discard() {
     mkdir -p "$COPYING"
@@ -105,17 +112,20 @@ if [ -e "$PARTLY_REWOUND" ]; then
         fail "its rewind was aborted, and its data is replaced only while the other instances serve writes. Bring them back"
     discard
 fi
-if [ -e "$PGDATA" ] && ! is_unfinished; then
-    files=$(ls -A "$PGDATA")
-    [ -z "$files" ] || { check_policy; exec rm -f "$OF_NEW_SHARD"; }
-fi
+files=
+if [ -e "$PGDATA" ] && ! is_unfinished; then files=$(ls -A "$PGDATA"); fi
 
 # A shell handles signals at once only in `wait`. The other processes end with the container.
 trap 'exit 143' TERM INT
-{
+if [ -n "$files" ]; then
+    check_policy
+    compare data
+    rm -f "$OF_NEW_SHARD"
+else
     # pgBackRest writes this file last, so data that has it is never replaced.
     [ -e "$PGDATA/global/pg_control" ] || copy
     check_policy
+    compare copy
     finish
-} &
+fi &
 wait "$!"

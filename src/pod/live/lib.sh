@@ -25,12 +25,15 @@ COPYING=$VOLUME/copy-data
 COPIED=$VOLUME/copied
 OF_NEW_SHARD=$VOLUME/of-a-new-shard
 AWAITED_BACKUP=$VOLUME/awaited-a-backup
+AWAITED_PEERS=$VOLUME/awaited-peers
 ARCHIVE_PATIENCE=$VOLUME/archive-patience
 ARCHIVE_TIMEOUT=$VOLUME/archive-timeout
 PREFETCHED=$VOLUME/prefetched
 HAS_POOLER_ROLE=$PGDATA/has_pooler_role
 SINGLE=$PGDATA/multigres/single
 RULES=$VOLUME/pg_hba.conf
+TAKEN_OVER=$VOLUME/taken-over
+MADE_BY=$PGDATA/restore_request
 
 # Bytes of a segment.
 SEGMENT=16777216
@@ -80,6 +83,18 @@ lock_settings() {
 
 # Prints all rules for logins. $1: the file with those of the user.
 access_rules() {
+    if [ -e "$TAKEN_OVER" ]; then rules_of_pooler; else rules_of_all "$1"; fi
+}
+
+# Prints rules that let only the pooler's role log in.
+rules_of_pooler() {
+    general=$(rules_of_all /dev/null) || return
+    printf '%s\n' "$general" | sed "s/^\([a-z]*\)  *all  *[^ ]*/\1 all $POOLER_ROLE/" || return
+    # No such role exists. Without a rule, the server would log each check of `checks.pl`.
+    echo 'local postgres pg_isready scram-sha-256'
+}
+
+rules_of_all() {
     # Only the containers of PostgreSQL and of the pooler reach the socket. So these need no restart for a new password.
     [ -z "${POOLER_ROLE:-}" ] || echo "local all postgres,$POOLER_ROLE trust"
     # With a user's certificate, other pods must use TLS, as at a gateway. Standbys do whenever it is offered. The exporter
@@ -170,6 +185,59 @@ has_segment() {
     [ "${address##* }" = "$(start_of "$1")" ]
 }
 
+# True if this instance's own copy of segment $1 has a record from the position $2 on.
+goes_beyond() {
+    [ -e "$PGDATA/pg_wal/$1" ] || return 1
+    code=0
+    said=$(LC_ALL=C pg_waldump --start="$(position_of "$2")" --limit=1 "$PGDATA/pg_wal/$1" 2>&1) || code=$?
+    case $code/$said in
+    *rmgr:*) return 0 ;;
+    # The WAL ends before that position or within its record, or the file was never written.
+    0/* | 1/*'could not find'* | 1/*'error in WAL record'* | 1/*'WAL segment size'*) return 1 ;;
+    esac
+    unknown "segment $1: $said"
+}
+
+# True if the name $1 sorts after $2.
+is_after() {
+    # shellcheck disable=SC3012 # Each shell has this test.
+    [ "$1" \> "$2" ]
+}
+
+list_archive() {
+    timeout --foreground -s KILL "${ARCHIVE_SECONDS:-30}" pgbackrest --stanza=multigres --config="${PGBACKREST_CONFIG:-$BACKUP_SETTINGS}" \
+        --io-timeout=10 --sort=desc repo-ls "archive/multigres$1"
+}
+
+# Prints the paths of the history files, and of the files of the newest directory with a segment, the newest first. An
+# interrupted push may leave a directory without one.
+archived() {
+    versions=$(list_archive '') || return
+    for version in $versions; do
+        case $version in [0-9][0-9]-*) names=$(list_archive "/$version") || return ;; *) continue ;; esac
+        found=
+        for name in $names; do
+            case $found$name in
+            *.history) echo "/$version/$name" ;;
+            0???????????????)
+                files=$(list_archive "/$version/$name") || return
+                for file in $files; do
+                    case $file in *.tmp) ;; "$name"????????-*) found=yes && echo "/$version/$name/$file" ;; esac
+                done
+                ;;
+            esac
+        done
+    done
+}
+
+# Prints the path of the newest segment of the archive, whose name there has its checksum.
+newest_archived() {
+    paths=$(archived) || return
+    for path in $paths; do
+        case $path in *.history) ;; *) echo "$path" && break ;; esac
+    done
+}
+
 # True if the process in `postmaster.pid` is a living server. That of a single-user mode has a negative number.
 has_postmaster() {
     read -r postmaster <"$PGDATA/postmaster.pid" && read -r _ program state _ <"/proc/$postmaster/stat" &&
@@ -232,6 +300,11 @@ report() {
 # Waits for the end of the step $1, and fails once that has stood still for $2 seconds.
 outlast() {
     sh "${0%/*}/work.sh" "$1" "$2" >/dev/null
+}
+
+# Keeps clients out of an instance that is about to lead, if another cluster takes its bucket over. Fails if the bucket hangs.
+look_for_takeover() {
+    [ ! -e "${0%/*}/hand_over.sh" ] || timeout -s KILL 3 sh "${0%/*}/hand_over.sh" look >&2 || [ $? != 137 ]
 }
 
 # Lets the operator replace the data, and tells it the reason $1. See `copy_data.sh`.

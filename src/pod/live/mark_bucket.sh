@@ -1,81 +1,64 @@
-# shellcheck shell=sh
-# Marks the repository of a shard as that of $OWNER. $IS_NEW is not empty until it has backups there. If the script fails,
-# it prints what to do. Its exit code is 3 if the repository has the mark of another owner than $FORMER_OWNER, which is replaced.
+# shellcheck shell=sh disable=SC2154 # marks.sh sets the variables.
+# Marks the repository of a shard as that of $OWNER. If the script fails, it prints what to do. Its exit code is 3 if the
+# repository has the mark of another owner than $FORMER_OWNER, which is replaced.
 #
-# A mark is a directory owner/NAMESPACE_CLUSTER_KUBERNETES with any file in it. Buckets are not asked to compare and swap:
-# each contender writes its own entry, looks again, and withdraws if it sees another owner. So at most one of them stays.
-set -fu
-export PGBACKREST_STANZA=multigres PGBACKREST_LOG_LEVEL_FILE=off
-export PGBACKREST_LOG_LEVEL_CONSOLE=error PGBACKREST_LOG_LEVEL_STDERR=off
-path=${PGBACKREST_REPO1_PATH:-$(sed -n 's/^repo1-path=//p' "$PGBACKREST_CONFIG")} || exit
-
-fail() {
-    printf '%s\n' "$1"
-    exit "${2:-1}"
-}
-
-# Sets $said to the names in a directory. pgBackRest prints warnings about its settings among them, at any log level.
-list() {
-    said=$(pgbackrest repo-ls "$@") ||
-        fail "its bucket cannot be read: $(cause). Create the bucket, or correct the credentials or their permissions"
-    said=$(printf '%s\n' "$said" | sed '/^P[0-9]*  *WARN: /d') || fail 'sed has failed'
-}
-
-# Sets $own to the most complete mark of the owner, and $stranger to that of another. The last part may be unknown.
-look() {
-    list owner
-    own='' stranger='' former=''
-    marks=$(printf '%s\n' "$said" | LC_ALL=C sed -E 's/[^A-Za-z0-9._-]/?/g; s/^(.{200}).*/\1/') || fail 'sed has failed'
-    for mark in $marks; do
-        if [ "$mark" = "$OWNER" ] || [ "${mark%_*}_" = "$OWNER" ]; then
-            own=$OWNER
-        elif [ "$mark" = "${OWNER%_*}_" ]; then
-            own=${own:-$mark}
-        elif [ "$mark" = "${FORMER_OWNER:-}" ]; then
-            former=$mark
-        else
-            stranger=$mark
-        fi
-    done
-}
+# $IS_NEW is not empty until the shard has backups there, and $AWAITS_DATA until it has data. $1 selects the task:
+#   look   only prints the mark of the former owner, if that is there.
+#   take   gets the prefix for a shard that goes on with all that is archived, and prints what that may lack. See `take_over.sh`.
+#   (none) lets the shard write to the repository.
+task=${1:-}
 
 refuse() {
-    fail "$path is marked as the repository of $stranger. Use another keyPrefix, or take it over with backup.takeOverFrom: $stranger; see docs/disasters.md" 3
+    find_takeover "$stranger"
+    case $takeover in
+    pending) fail "$place is handed over to $stranger, which does not serve yet. To go on here, delete that cluster, and set backup.takeOverFrom: $stranger; see docs/disasters.md" 3 ;;
+    done) [ -n "${AWAITS_DATA:-}" ] || fail "$place was taken over by $stranger. Use that cluster, or go on here with another keyPrefix; see docs/disasters.md" 3 ;;
+    esac
+    fail "$place is marked as the repository of $stranger. Use another keyPrefix, or take it over with backup.takeOverFrom: $stranger; see docs/disasters.md" 3
 }
 
-look
-# A name that was left in a manifest must not undo a later takeover. Only a restore of all that is archived may.
-if [ -n "$former" ] && [ -z "${RESTORES:-}" ]; then
-    list "owner/$former"
-    case $said in *"from-$OWNER-"*) stranger=$former ;; esac
-fi
+# Like `look`, but the former owner counts as a stranger where it must stay. A name that was left in a manifest must not undo
+# a later takeover. Only a shard that goes on with all that is archived may.
+look_again() {
+    look
+    [ -n "$former" ] && [ -z "$task" ] || return 0
+    find_takeover "$former"
+    [ "$takeover" != 'done' ] && [ -z "${AWAITS_DATA:-}" ] || stranger=$former
+}
+
+look_again
 [ -z "$stranger" ] || refuse
+[ -z "$IS_NEW${AWAITS_DATA:-}" ] || list
+if [ -n "${AWAITS_DATA:-}" ] && [ -n "${FORMER_OWNER:-}" ] && ! has_backups; then
+    [ -z "$former" ] || fail "$place has the mark $former, but no backups. Bring them back. For a new database, use another keyPrefix, and remove backup.takeOverFrom"
+    [ -n "$own" ] || fail "$place has neither backups nor the mark $FORMER_OWNER. Correct the bucket or its keyPrefix. For a new database, remove backup.takeOverFrom"
+fi
+[ "$task" != look ] || fail "$former" 0
+
+kind=${former:+from-$former-}
 if [ -n "$IS_NEW" ]; then
     # Existing backups go to the database that has their data, not to a new one.
-    list
     ! has_backups || exit 0
+elif [ -n "$former" ] && [ "$task" = take ]; then
+    # If that owner has taken the prefix from this one, its manifest may still say so, which would count as a return.
+    find_takeover "$former"
+    [ -n "$takeover" ] || kind=${kind}pending-
 elif [ "$own" = "$OWNER" ] && [ -z "$former" ]; then
-    exit 0
+    [ -n "${AWAITS_DATA:-}" ] && [ -n "${FORMER_OWNER:-}" ] || exit 0
+    find_takeover "$OWNER" "$FORMER_OWNER"
+    [ "$takeover" = pending ] || exit 0
+    [ -z "$task" ] || { report_silence && exit 0; }
+    kind=from-$FORMER_OWNER-
 fi
 
-work=$(mktemp -d /data/mark-XXXXXXXXXX) || fail 'the data volume cannot be written'
-trap 'rm -rf "$work"' EXIT
-entry=owner/$OWNER/${former:+from-$former-}${work##*-}
-# Only the creation of a stanza writes a file in every version of pgBackRest. It needs a data directory.
-data=${PGDATA:-$work}
-if [ ! -e "$data/global/pg_control" ]; then
-    data=$work/empty
-    initdb --no-sync --no-locale --auth=reject --pgdata="$data" >/dev/null || fail 'initdb has failed'
-fi
-said=$(pgbackrest --repo1-path="$path/$entry" --pg1-path="$data" --lock-path="$work" --no-online stanza-create 2>&1) ||
-    fail "its bucket cannot be written: $(cause). Allow the credentials to write to $path"
-look
+enter "$OWNER" "$kind"
+look_again
 if [ -n "$stranger" ]; then
     pgbackrest repo-rm --recurse "$entry" >/dev/null 2>&1
     refuse
 fi
-[ -z "$former" ] || said=$(pgbackrest repo-rm --recurse "owner/$former" 2>&1) ||
-    fail "its bucket refuses deletions: $(cause). Allow the credentials to delete in $path"
+if [ -n "$former" ]; then
+    if [ "$task" = take ]; then take_over; else remove --recurse "owner/$former"; fi
+fi
 # Backups need the right to delete. The entry has further files.
-[ -z "$IS_NEW" ] || said=$(pgbackrest repo-rm "$entry/archive/multigres/archive.info.copy" 2>&1) ||
-    fail "its bucket refuses deletions: $(cause). Allow the credentials to delete in $path"
+[ -z "$IS_NEW" ] || remove "$entry/archive/multigres/archive.info.copy"

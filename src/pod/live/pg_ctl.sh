@@ -83,8 +83,8 @@ can_wait_for_standby() {
 # it done, although an election can still discard it. So only the pooler's role logs in until a standby has all WAL.
 keep_clients_out() {
     mv "$RULES" "$RULES.open"
-    general=$(access_rules /dev/null)
-    printf '%s\n' "# start $$" "$general" | sed "s/^\([a-z]*\)  *all  *[^ ]*/\1 all $POOLER_ROLE/" >"$RULES"
+    closed=$(rules_of_pooler)
+    printf '%s\n' "# start $$" "$closed" >"$RULES"
     log_errors pg_ctl await_standby </dev/null >/dev/null &
 }
 
@@ -134,6 +134,9 @@ if [ "$1" = start ]; then
     fi
     remove_stale_locks
     mark_slots_of_primary
+    # The backups may have moved to a volume since a takeover.
+    [ ! -e "$TAKEN_OVER" ] || ! has_line "$BACKUP_SETTINGS" -x repo1-type=posix || rm "$TAKEN_OVER"
+    [ -f "$PGDATA/standby.signal" ] || look_for_takeover || :
 
     own_rules=$directory/pg_hba_own.conf parameters=$directory/postgresql.conf main=$PGDATA/postgresql.conf
     [ -f "$own_rules" ] || own_rules=/dev/null

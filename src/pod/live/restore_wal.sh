@@ -116,19 +116,6 @@ fetch() {
     return "$code"
 }
 
-# True if this instance's own copy of segment $1 has a record from the position $2 on.
-goes_beyond() {
-    [ -e "pg_wal/$1" ] || return 1
-    code=0
-    said=$(LC_ALL=C pg_waldump --start="$(position_of "$2")" --limit=1 "pg_wal/$1" 2>&1) || code=$?
-    case $code/$said in
-    *rmgr:*) return 0 ;;
-    # The WAL ends before that position or within its record, or the file was never written.
-    0/* | 1/*'could not find'* | 1/*'error in WAL record'* | 1/*'WAL segment size'*) return 1 ;;
-    esac
-    unknown "segment $1: $said"
-}
-
 # Fetches a segment, and keeps only what was written before the fork at the position $3.
 fetch_until() {
     bytes=$(($3 - $(start_of "$1")))
@@ -176,6 +163,7 @@ case $1 in
     if [ -n "$is_member" ] || is_rewound; then
         [ ! -e "pg_wal/$1" ] || exit 1
         is_about_to_lead || leave_out "$1" "a member of the cohort follows its primary only"
+        is_newer "$ARCHIVE_TIMEOUT" 7 || look_for_takeover || touch "$ARCHIVE_TIMEOUT" || :
         fetch "$1" "$2"
         # PostgreSQL keeps no history of a timeline that it skips. But standbys ask for each, and cannot stream without it.
         { cp "$2" "$2.kept" && sync "$2.kept" && mv "$2.kept" "pg_wal/$1"; } || :

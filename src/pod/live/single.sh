@@ -10,31 +10,6 @@ refuse() {
     exit 1
 }
 
-list() {
-    pgbackrest --stanza=multigres --config="${PGBACKREST_CONFIG:-$BACKUP_SETTINGS}" \
-        --io-timeout=10 --sort=desc repo-ls "archive/multigres$1"
-}
-
-# Prints the history files, and the files of the newest directory with a segment. An interrupted push may leave one without.
-archived() {
-    versions=$(list '') || return
-    for version in $versions; do
-        case $version in [0-9][0-9]-*) names=$(list "/$version") || return ;; *) continue ;; esac
-        found=
-        for name in $names; do
-            case $found$name in
-            *.history) echo "/$name" ;;
-            0???????????????)
-                files=$(list "/$version/$name") || return
-                for file in $files; do
-                    case $file in *.tmp) ;; "$name"????????-*) found=yes && echo "/$file" ;; esac
-                done
-                ;;
-            esac
-        done
-    done
-}
-
 # True if a copy of a backup may lack commits. The instance has archived a new timeline before it accepted the first one.
 may_lack_commits() {
     [ ! -s "$SINGLE" ] || return 0
@@ -43,28 +18,6 @@ may_lack_commits() {
     files=$(archived) || refuse 'the archive cannot be read. Make the repository readable'
     case $files in *"/$(printf %08X $((timeline + 1))).history"*) return 0 ;; esac
     return 1
-}
-
-# Prints the line of its arguments that sorts last.
-last_of() {
-    sorted=$(printf '%s\n' "$@" | LC_ALL=C sort) || unknown 'the order of the segments'
-    echo "$sorted" | tail -n 1 || unknown 'the order of the segments'
-}
-
-# True if the data has not written the newest segment of the archive, whose name there has its checksum. PostgreSQL
-# removes old segments, and keeps unwritten ones ready. An archive that cannot be read does not stop the database.
-is_behind_archive() {
-    files=$(archived) || return 1
-    files=$(echo "$files" | sed -nE 's/.*\/([0-9A-F]{24}-[0-9a-f]{40})(\.[a-z0-9]+)?$/\1/p') || unknown 'the archive'
-    newest=$(last_of "$files") || exit
-    [ -n "$newest" ] || return 1
-    segment=$PGDATA/pg_wal/${newest%-*}
-    if [ -f "$segment" ]; then
-        [ "$(sha1sum <"$segment")" != "${newest#*-}  -" ]
-    else
-        last=$(last_of "$segment" "$PGDATA"/pg_wal/0*) || exit
-        [ "$last" = "$segment" ]
-    fi
 }
 
 # True if the data has served with standbys. The first backup of a new or restored shard has neither setting.
@@ -124,12 +77,7 @@ SQL
 }
 
 check
-if [ "$1" = check ]; then
-    if [ -s "$SINGLE" ] && is_behind_archive; then
-        refuse "the volume was rolled back, and lacks commits that are archived. Bring the newer volume back, or $RESTORE"
-    fi
-    exit 0
-fi
+[ "$1" != check ] || exit 0
 # A pod that was deleted by force may still run, and PostgreSQL's own lock does not reach into other pods. The caller has
 # opened file 9 on the volume. The server inherits it, and so holds this lock until its last process ends.
 flock -w 3 9 || refuse 'another server may still use this volume. Wait until the former pod has ended'

@@ -35,6 +35,8 @@ pub struct Health<'a> {
     pub repository: Option<&'a (Reason, String)>,
     /// True if the repository may have a problem that is not known yet.
     pub is_in_doubt: bool,
+    /// True until a new shard has a backup from after its first election.
+    pub awaits_first: bool,
     /// True if the backup volume will soon be full.
     pub fills_up: bool,
     /// The time now.
@@ -44,7 +46,8 @@ pub struct Health<'a> {
 impl Health<'_> {
     /// The condition. If there are several problems, it reports the most dangerous one.
     pub fn condition(&self) -> ConditionState {
-        let trouble = self.archive().or_else(|| self.failed()).or_else(|| self.stale());
+        let trouble =
+            self.archive().or_else(|| self.failed()).or_else(|| self.stale()).or_else(|| self.first());
         if let Some((reason, message)) = trouble.or_else(|| self.drill()).or_else(|| self.unscheduled()) {
             return ConditionState::new(BACKED_UP, false, reason, message);
         }
@@ -66,6 +69,11 @@ impl Health<'_> {
         failure
             .map(|message| (Reason::ArchiveFailing, message.to_owned()))
             .or_else(|| self.repository.cloned())
+    }
+
+    fn first(&self) -> Option<(Reason, String)> {
+        let message = "The database has no backup from after its first election yet. The operator takes one.";
+        self.awaits_first.then(|| (Reason::AwaitingFirstBackup, message.to_owned()))
     }
 
     fn failed(&self) -> Option<(Reason, String)> {
@@ -183,6 +191,7 @@ mod tests {
                 stuck_drill: None,
                 repository: None,
                 is_in_doubt: false,
+                awaits_first: false,
                 fills_up: false,
                 archive_failure,
                 now,
@@ -237,6 +246,7 @@ mod tests {
                 stuck_drill: None,
                 repository: None,
                 is_in_doubt: false,
+                awaits_first: false,
                 fills_up: false,
                 archive_failure: None,
                 now: time(now).0,

@@ -10,6 +10,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::TRANSACTION;
+use crate::build::bucket_mark;
 use crate::topology::consensus::cohort::CohortLeader;
 use crate::topology::consensus::observe::observe_poolers;
 use crate::topology::consensus::roles::lost_rule;
@@ -47,6 +48,10 @@ pub struct Inspection {
     pub is_paused: bool,
     /// False if the main database allows no new connections.
     pub is_open: bool,
+    /// True while a primary that has started again refuses clients, until a standby has its WAL.
+    pub awaits_standby: bool,
+    /// True if the instance refuses clients, because another cluster takes its bucket over.
+    pub is_taken_over: bool,
     /// The digest of the loaded parameters and `pg_hba` rules. None if the instance cannot reload them.
     pub configuration: Option<String>,
     /// Names of its logical slots.
@@ -131,6 +136,14 @@ impl Access {
             "save_synchronous_standbys && include \"$SYNCHRONOUS\" && write_main_settings"
         );
         sql::shell(&self.pooler(id).await?, &format!("set -e\n{script}"), "../synchronous.out")
+            .await
+            .map(drop)
+    }
+
+    /// Lets an instance look at the marks of its bucket, and refuse clients or admit them again.
+    pub async fn follow_takeover(&self, shard: &MultiShardSpec, id: &PoolerId) -> Result<(), Error> {
+        let pooler = self.pooler_of(shard, id).await?;
+        sql::shell_as_pooler(&pooler, &bucket_mark::hand_over(), "/dev/shm/multigres-takeover")
             .await
             .map(drop)
     }

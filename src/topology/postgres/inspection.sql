@@ -8,6 +8,9 @@ select pg_catalog.json_build_object(
   'is_primary', not pg_catalog.pg_is_in_recovery(),
   'is_paused', case when pg_catalog.pg_is_in_recovery() then pg_catalog.pg_is_wal_replay_paused() else false end,
   'is_open', (select datallowconn from pg_catalog.pg_database where datname = pg_catalog.current_database()),
+  -- `pg_ctl.sh` and `hand_over.sh` keep clients out with these files.
+  'awaits_standby', pg_catalog.pg_read_file('../pg_hba.conf', 0, 8, true) is not distinct from '# start ',
+  'is_taken_over', (pg_catalog.pg_stat_file('../taken-over', true)).size is not null,
   'configuration', case when pg_catalog.current_setting('config_file') like '%/main.conf'
     then pg_catalog.current_setting('multigres_operator.configuration', true) end,
   'position', coalesce(case when pg_catalog.pg_is_in_recovery() then pg_catalog.pg_last_wal_replay_lsn()

@@ -12,7 +12,7 @@ const RESULT: &str = "/data/bucket-mark";
 
 /// Marks the prefix of a shard, and may replace the `former` mark. If another owner has it, returns advice for the user.
 pub async fn mark(primary: &Pooler, owner: &Owner, former: Option<&str>) -> Result<Option<String>, Error> {
-    verdict(&sql::shell(primary, &bucket_mark::for_primary(owner, former), RESULT).await?)
+    verdict(&sql::shell_as_pooler(primary, &bucket_mark::for_primary(owner, former), RESULT).await?)
 }
 
 fn verdict(result: &str) -> Result<Option<String>, Error> {

@@ -54,6 +54,14 @@ spec:
               backup:
                 description: Backups of this shard. Only the leading shard of a database uses the schedules.
                 properties:
+                  acceptGapAt:
+                    description: |-
+                      The WAL position at which a database that comes back from its own backups may end, although the archive has later WAL.
+                      All later commits are lost. The status names the position if WAL is missing or damaged, such as `0/5000000`.
+                    maxLength: 17
+                    minLength: 3
+                    nullable: true
+                    type: string
                   compression:
                     description: "Compression of new backups and WAL. A change restarts the instances. Default: `zstd`."
                     enum:
@@ -114,6 +122,14 @@ spec:
                         minLength: 1
                         nullable: true
                         type: string
+                      persistentVolumeName:
+                        description: |-
+                          The PersistentVolume that the claim binds, such as one with the backups of a lost cluster. Only for a single shard.
+                          It cannot be changed later, except by a move to another location.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        type: string
                       server:
                         description: |-
                           Lets a pod of its own serve the volume to the instances, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8.
@@ -163,10 +179,12 @@ spec:
                   ifExists:
                     description: |-
                       `Restore`: a database without volumes first looks at its location. If that has backups, it comes back with all that is
-                      archived, and goes on there. Needs `workloadRevision` 8. Default: `Refuse`, with which a bucket must be empty.
+                      archived, and goes on there. Volumes that are older than the archive catch up. `Require` does the same, but never starts
+                      an empty database. Both need `workloadRevision` 8. Default: `Refuse`, with which a bucket must be empty.
                     enum:
                     - Refuse
                     - Restore
+                    - Require
                     nullable: true
                     type: string
                   retention:
@@ -334,7 +352,7 @@ spec:
                     type: array
                   takeOverFrom:
                     description: |-
-                      The mark of another cluster, from which this one takes its prefix in the bucket. Stop that cluster first. The
+                      The mark of another cluster, from which this one takes its prefix in the bucket. That cluster then refuses clients. The
                       status names the mark; see docs/disasters.md.
                     maxLength: 200
                     minLength: 1

@@ -12,6 +12,7 @@ const PRELUDE: &str = r#"POD=pod-0 POOLER=a_b-0 DATABASE=app HAD_BACKUP='' PGDAT
 mkdir -p data/multigres data/pg_wal/archive_status
 uname() { echo pod-0; }
 pgbackrest() { echo "17-1/00000009.history $archive" | tr / ' '; }
+timeout() { shift 4; "$@"; }
 pg_ctl() { echo "$1"; }
 pg_isready() { :; }
 exec 8>lock 9>lock
@@ -19,8 +20,6 @@ setting() { echo "$1 = '$2'" >data/postgresql.auto.conf; }
 psql() { echo rule; }
 copy() { echo 'START TIMELINE: 9' >data/backup_label; touch data/standby.signal; }
 served() { echo a_b-0 >data/multigres/single; }
-wal() { echo "$2" >"data/pg_wal/0000000A000000000000000$1"; }
-pushed() { archive=17-1/0000000A00000000/0000000A000000000000000$1-$(echo "$2" | sha1sum | cut -c -40).zst; }
 "#;
 
 fn run(verb: &str, state: &str) -> (Output, TempDir) {
@@ -67,23 +66,6 @@ fn only_data_with_all_commits_becomes_the_primary() {
             Err(words) => !output.status.success() && printed.contains(words),
         };
         assert!(is_right, "{state}: {output:?}");
-    }
-}
-
-#[test]
-fn a_volume_that_is_older_than_the_archive_is_refused() {
-    for (archive, is_refused) in [
-        ("", false),
-        ("pgbackrest() { false; }", false),
-        ("pushed 2 removed", false),
-        ("pushed 3 written", false),
-        ("pushed 3 'written further'", true),
-        ("pushed 4 later", true),
-        ("pushed 5 later", true),
-    ] {
-        let (output, _) = run("check", &format!("served; wal 3 written; wal 4 recycled; {archive}"));
-        let is_told = String::from_utf8_lossy(&output.stdout).contains("rolled back");
-        assert_eq!([is_told, !output.status.success()], [is_refused; 2], "{archive}: {output:?}");
     }
 }
 

@@ -258,11 +258,16 @@ async fn a_new_password_changes_the_pods_only_before_revision_7() {
 
 /// The answer of a healthy standby with these asynchronous subscriptions.
 fn answer(subscriptions: &[&str]) -> Finding {
-    let state = json!({
+    answer_with(&json!({"asynchronous_subscriptions": subscriptions}))
+}
+
+fn answer_with(changes: &serde_json::Value) -> Finding {
+    let mut state = json!({
         "stored": {}, "kept_standbys": "", "includes_kept": true, "is_archiving": true, "is_primary": false,
         "is_paused": false, "is_open": true, "logical_slots": [], "failover_slots": [], "left_slots": [],
-        "asynchronous_subscriptions": subscriptions, "has_tables": true,
+        "asynchronous_subscriptions": [], "has_tables": true, "awaits_standby": false, "is_taken_over": false,
     });
+    json_patch::merge(&mut state, changes);
     Finding::Answer(serde_json::from_value(state).unwrap(), 0)
 }
 
@@ -277,6 +282,27 @@ async fn a_condition_names_asynchronous_subscriptions_until_they_are_corrected()
                 server.get("multishards", "shop", &spec.names().name()).unwrap()["status"].to_string();
             let said = ["SubscriptionsAtRisk", "feed in database app"].map(|part| status.contains(part));
             assert_eq!(said, [!subscriptions.is_empty(); 2], "{status}");
+        }
+    };
+    run(&server, &instances, steps).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_primary_that_refuses_clients_serves_no_writes() {
+    let (server, instances, spec) = create_shard(REVISION_7);
+    let steps = async {
+        for (cause, expected) in [
+            (None, "True"),
+            (Some("awaits_standby"), "False"),
+            (Some("is_taken_over"), "False"),
+            (None, "True"),
+        ] {
+            let mut changes = json!({"is_primary": true});
+            cause.into_iter().for_each(|cause| changes[cause] = true.into());
+            instances.state.lock().finding = Some(answer_with(&changes));
+            sleep(SETTLING).await;
+            let status = server.get("multishards", "shop", &spec.names().name()).unwrap()["status"].take();
+            assert_eq!(status["servingWrites"], expected, "{cause:?}: {status}");
         }
     };
     run(&server, &instances, steps).await;

@@ -96,11 +96,10 @@ impl From<Importing> for Topology {
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn the_job_of_a_withdrawn_cutover_is_replaced_in_a_pause() {
+/// Creates a shard with this `importFrom` that serves.
+fn importing(from: &Value) -> (Server, MultiShard, Roles) {
     let (server, mut manifest) = (Server::default(), cluster("shop"));
-    manifest["spec"]["databases"]["templates"][0]["spec"]["importFrom"] =
-        json!({"method": "Logical", "secretRef": {"name": "old"}, "cutover": true});
+    manifest["spec"]["databases"]["templates"][0]["spec"]["importFrom"] = from.clone();
     let mut shard = shard_of(manifest);
     shard.spec.pools.truncate(1);
     shard.spec.pools[0].replicas = 3;
@@ -114,6 +113,35 @@ async fn the_job_of_a_withdrawn_cutover_is_replaced_in_a_pause() {
     server
         .create("secrets", json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}));
     server.create("multishards", json!(shard));
+    (server, shard, roles)
+}
+
+#[tokio::test(start_paused = true)]
+async fn earlier_data_counts_as_imported_only_for_its_own_request() {
+    let from = |source: &str, cutover: bool| json!({"method": "Logical", "secretRef": {"name": source}, "cutover": cutover});
+    for (wanted, step, words) in [
+        (from("old", true), "Done", "from before this database was created"),
+        (from("old", false), "Failed", "not the result of this importFrom"),
+        (from("other", true), "Failed", "not the result of this importFrom"),
+    ] {
+        let (server, shard, roles) = importing(&wanted);
+        let record = json!({"from": {"method": "Logical", "secretRef": {"name": "old"}}, "stage": "Imported", "copied": -1});
+        let state = json!({"record": record, "hasTables": true, "bytes": 1, "copiedTables": 1});
+        run_engine(Engine::new(&Scope::All, dependencies(server.client(), Importing(roles, state))), async {
+            settle().await;
+            let status =
+                server.get("multishards", "shop", &shard.spec.names().name()).unwrap()["status"]["import"]
+                    .take();
+            assert!(status["step"] == step && status.to_string().contains(words), "{wanted}: {status}");
+        })
+        .await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_job_of_a_withdrawn_cutover_is_replaced_in_a_pause() {
+    let (server, shard, roles) =
+        importing(&json!({"method": "Logical", "secretRef": {"name": "old"}, "cutover": true}));
     let from = shard.spec.import_from.as_ref().unwrap().request();
     let record = json!({"from": from, "stage": "CuttingOver", "slot": "slot"});
     let state = json!({"record": record, "hasTables": true, "bytes": 1, "copiedTables": 1});

@@ -19,6 +19,7 @@ const FRESH: Duration = Duration::from_mins(1);
 const CHECK_INTERVAL: Duration = Duration::from_hours(1);
 /// Number of failed checks in a row after which they are reported. Single ones fail in failovers.
 const PATIENCE: u32 = 10;
+const REFUSED: &str = "The database refuses clients";
 
 /// The last check of the mark of a shard's prefix.
 #[derive(Debug, Default)]
@@ -64,11 +65,15 @@ impl Mark {
 pub fn foreign_prefix(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
     shard.spec.backup.s3.as_ref()?;
     let message = match cx.memory.backups.known(shard, |known| known.mark.state.clone()) {
-        State::Own => return None,
-        State::Foreign(message) => message,
-        State::Unknown => recorded(shard).filter(|said| said.reason == Reason::ForeignBackups)?.message,
+        State::Own => None,
+        State::Foreign(message) => Some(message),
+        State::Unknown => {
+            recorded(shard).filter(|said| said.reason == Reason::ForeignBackups).map(|it| it.message)
+        }
     };
-    Some(Trouble::lasting(Reason::ForeignBackups, message))
+    let is_taken_over = cx.memory.with(shard, |known| known.inspection.is_taken_over());
+    let refusal = || is_taken_over.then(|| format!("{REFUSED}: another cluster has asked for the bucket."));
+    Some(Trouble::lasting(Reason::ForeignBackups, message.or_else(refusal)?))
 }
 
 /// The problem if the topology root or the prefix of a shard belongs to another cluster.
@@ -85,10 +90,11 @@ pub fn is_confirmed(shard: &MultiShard, cx: &Context) -> bool {
 /// true in that case. The end of the check triggers the next reconciliation.
 pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, writes: bool) -> bool {
     let (Some(primary), Some(_)) = (&roles.primary, &shard.spec.backup.s3) else { return false };
+    let is_taken_over = cx.memory.with(shard, |known| known.inspection.is_taken_over());
     if roots::foreign(shard, cx).is_some()
         || !cx.memory.backups.known(shard, |known| {
             // The pods stop archiving by themselves once they see a foreign mark.
-            known.mark.is_due(writes || known.archive.fails(), cx.clock.moment())
+            known.mark.is_due(writes || is_taken_over || known.archive.fails(), cx.clock.moment())
         })
     {
         return false;
@@ -105,6 +111,9 @@ pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, writes: bool
 async fn mark(TaskContext { cx, global, shard, .. }: TaskContext) {
     let state = match cx.topology.backups.mark_backups(&global, &shard.spec).await {
         Ok(None) | Err(Error::Absent) => State::Own,
+        Ok(Some(why)) if cx.memory.with(&shard, |known| known.inspection.is_taken_over()) => {
+            State::Foreign(format!("{REFUSED}: {why}."))
+        }
         Ok(Some(why)) => State::Foreign(format!("Backups, their expiry and new instances wait: {why}.")),
         Err(error) => {
             tracing::warn!(shard = shard.metadata.name, %error, "no backup expires until its owner is known");

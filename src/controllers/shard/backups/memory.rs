@@ -54,6 +54,8 @@ pub struct KnownBackups {
     repeated: Option<(String, usize)>,
     /// True once the existing MultigresBackups have been read.
     pub is_begun: bool,
+    /// True from the first data of the shard until it has a backup from after its first election.
+    pub is_new: bool,
     /// State of the WAL archive.
     pub archive: Archive,
     /// The mark of the prefix, if the backups are in a bucket.

@@ -12,6 +12,7 @@ use multigres_planner::Reason;
 use multigres_planner::backup::StoredBackup;
 use multigres_planner::backup::survey::Survey;
 use multigres_planner::shard::BackupRequest;
+use multigres_planner::upkeep::repository::Found;
 
 use super::schedules::{schedules, time};
 use super::{archive, is_moving, recorded, stranger};
@@ -19,13 +20,17 @@ use crate::controllers::shard::Context;
 use crate::controllers::shard::restore::drill;
 use crate::events::EventReason;
 use crate::metrics::ShardGauges;
+use crate::observe::ObjectKey;
 use crate::status::ConditionState;
 use crate::status::backups::{BACKED_UP, Health, MAX_LISTED, repository, set_ranges};
+use crate::topology::Mode;
 
 /// Status of a shard's backups.
 pub struct BackupReport {
     pub status: BackupStatus,
     pub condition: ConditionState,
+    /// True until a new shard has a backup from after its first election.
+    pub awaits_first: bool,
     /// Their location. None while it is not that of the spec yet.
     pub repository: Option<RestoreRepository>,
 }
@@ -88,6 +93,9 @@ pub fn report(
         Some(found) => repository::problem(&found.survey, found.chain, is_leaving),
         None => said.clone().and_then(repository::recorded_problem),
     };
+    let awaits_first = awaits_first(shard, cx, found.as_deref(), said.as_ref());
+    let problem = problem.filter(|(reason, _)| !(awaits_first && *reason == Reason::CheckingRepository));
+    let problem = stopped_server(shard, cx).or(problem);
     let size = found.as_ref().and_then(|found| found.survey.backups.last()).map_or(0, |newest| newest.size);
     let archive_fails = archive_failure.is_some();
     cx.memory.backups.publish(uid, ShardGauges { archive_fails, fills_up, ..gauges(shard, &status, size) });
@@ -107,13 +115,48 @@ pub fn report(
         archive_failure: archive_failure.as_deref(),
         repository: problem.as_ref(),
         is_in_doubt: is_in_doubt || (found.is_none() && said.is_none_or(|said| said.status != Truth::True)),
+        awaits_first,
         fills_up,
         now,
     };
     let foreign = stranger(shard, cx)
         .map(|trouble| ConditionState::new(BACKED_UP, false, trouble.reason, trouble.message));
     let condition = foreign.unwrap_or_else(|| health.condition());
-    BackupReport { condition, status, repository: (!is_leaving).then(|| shard.spec.repository()) }
+    BackupReport {
+        condition,
+        awaits_first,
+        status,
+        repository: (!is_leaving).then(|| shard.spec.repository()),
+    }
+}
+
+/// True while a new shard lacks a backup from after its first election. `said` is the stored condition.
+fn awaits_first(
+    shard: &MultiShard,
+    cx: &Context,
+    found: Option<&Found>,
+    said: Option<&ConditionState>,
+) -> bool {
+    // Only real instances take backups.
+    let has_elections = cx.topology.mode == Mode::Online && !shard.spec.durability_policy.is_single();
+    let is_lacking = found.is_none_or(Found::lacks_election);
+    cx.memory.backups.known(shard, |known| {
+        // Another problem may take the place of the reason.
+        known.is_new |= said.is_none_or(|said| said.reason == Reason::AwaitingFirstBackup);
+        known.is_new &= is_lacking || found.is_some_and(|found| found.survey.fault.is_some());
+        has_elections && known.is_new && is_lacking
+    })
+}
+
+/// The problem if the backup volume has no running server. A survey or the archive would show it only minutes later.
+fn stopped_server(shard: &MultiShard, cx: &Context) -> Option<(Reason, String)> {
+    let name = shard.spec.backup_server()?;
+    let server = cx.objects.get(&ObjectKey::new("Deployment", shard.namespace_str(), &name))?;
+    let message = format!(
+        "The server of the backup volume does not run, so no WAL is archived and nothing can be restored. See the pod of \
+         Deployment {name}."
+    );
+    (server.workload.ready == 0).then_some((Reason::RepositoryUnusable, message))
 }
 
 fn fills_up(shard: &MultiShard, survey: &Survey, now: Timestamp) -> bool {

@@ -12,7 +12,9 @@ use multigres_crds::v1alpha1::{
     ShardBackup,
 };
 use multigres_crds::{labels, names};
+use multigres_planner::backup::survey::Fault;
 use multigres_planner::backup::{due, next, obsolete};
+use multigres_planner::upkeep::repository::Found;
 
 use super::records::{api, is_about, key, of_database, place, update};
 use crate::api_error;
@@ -58,16 +60,17 @@ pub async fn follow(shard: &MultiShard, cx: &Context, expected: Option<Timestamp
     next(&schedules, now)
 }
 
-/// Creates a MultigresBackup after a gap. It is only for this shard, so that it displaces no backup of another one.
-/// Returns true if it exists.
-pub async fn request_for_gap(shard: &MultiShard, cx: &Context, type_: BackupType, is_new: bool) -> bool {
-    let name = format!("{}-gap-{}", shard.name_any(), cx.clock.now().0.strftime("%Y%m%d%H%M%S"));
-    let mut record = record_of_shard(shard, name, "gap", type_);
-    record.spec.new_repository = is_new.then_some(true);
+/// Creates the MultigresBackup that a repository needs, after a gap or the first election. It is only for this shard, so that it
+/// displaces no backup of another one. Returns true if it exists.
+pub async fn request_for(shard: &MultiShard, cx: &Context, type_: BackupType, found: &Found) -> bool {
+    let occasion = if found.lacks_election() && !found.needs_backup() { "first" } else { "gap" };
+    let name = format!("{}-{occasion}-{}", shard.name_any(), cx.clock.now().0.strftime("%Y%m%d%H%M%S"));
+    let mut record = record_of_shard(shard, name, occasion, type_);
+    record.spec.new_repository = (found.survey.fault == Some(Fault::Missing)).then_some(true);
     prune(cx, &records(shard, cx)).await;
     let created = create(cx, &record).await;
     created
-        .inspect_err(|error| tracing::warn!("no backup is made after a gap: {}", api_error::message(error)))
+        .inspect_err(|error| tracing::warn!(occasion, "no backup is made: {}", api_error::message(error)))
         .is_ok()
 }
 

@@ -20,6 +20,8 @@ pub enum Progress {
     Stops,
     Ended(Stage),
     Ignored,
+    /// The data is from backups or volumes, and not the result of `importFrom`.
+    OfOtherRequest,
 }
 
 /// The reason why a pass takes no step.
@@ -72,6 +74,15 @@ pub fn status(job: &str, found: &Found, is_backed_up: bool, progress: Progress) 
         Progress::Ended(Stage::Imported) => (ImportStep::Done, "The import is complete.".to_owned()),
         Progress::Ended(_) => {
             (ImportStep::Abandoned, "The import was abandoned, so the data may be incomplete.".to_owned())
+        }
+        Progress::OfOtherRequest => {
+            let message = "The database has come back with earlier data, which is not the result of this importFrom. To import \
+                           anew, give it another name. To keep the data, remove importFrom.";
+            return ImportStatus {
+                step: ImportStep::Failed,
+                message: message.to_owned(),
+                ..ImportStatus::default()
+            };
         }
         Progress::Ignored => {
             let message = "The database had tables before importFrom was read, and keeps them. To import, add a database of another name.";

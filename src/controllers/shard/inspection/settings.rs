@@ -8,12 +8,18 @@ use multigres_planner::settings::review;
 use multigres_webhooks::report::{quote, shorten};
 
 use super::Inspector;
+use crate::controllers::shard::backups;
 use crate::events::EventReason;
 use crate::status::{ConditionState, Trouble};
 use crate::topology::{Error, Inspection, PoolerId};
 
-/// The problem of an instance that does not replay or archive WAL.
+/// The problem of an instance that refuses clients, or does not replay or archive WAL.
 pub fn fault(pod: &str, answer: &Inspection) -> Option<Trouble> {
+    if answer.is_primary && answer.awaits_standby {
+        let message =
+            format!("Pod {pod} has started again, and refuses clients until a standby has all of its WAL.");
+        return Some(Trouble::passing(Reason::NotServingWrites, message));
+    }
     if answer.is_paused {
         let message = format!(
             "Pod {pod} has paused its replay. Run SELECT pg_wal_replay_resume() in it, or wait for its repair."
@@ -52,6 +58,21 @@ pub fn subscriptions_at_risk(
     );
     (!names.is_empty() && !shard.spec.durability_policy.is_single())
         .then(|| ConditionState::new(SUBSCRIPTIONS_AT_RISK, true, Reason::SubscriptionsAtRisk, message))
+}
+
+/// Lets the standbys refuse clients like a primary that gives way to another cluster, so that a failover keeps them out. All
+/// admit clients again once the shard has its bucket back.
+pub async fn follow_takeover(inspector: &Inspector<'_>, answers: &BTreeMap<String, Inspection>) {
+    let Inspector { shard, cx, roles, global } = inspector;
+    let Some(primary) = roles.primary.as_ref().and_then(|pod| answers.get(pod)) else { return };
+    let should_refuse = primary.is_taken_over && !backups::is_confirmed(shard, cx);
+    for (pod, member) in &roles.members {
+        if answers.get(pod).is_some_and(|answer| answer.is_taken_over != should_refuse)
+            && let Err(error) = global.follow_takeover(&shard.spec, &member.id).await
+        {
+            tracing::warn!(%error, pod, "it has not looked at the marks of its bucket");
+        }
+    }
 }
 
 /// Sets back the settings that guard the data. It skips an instance that has not joined, which may be in an election or a rewind.

@@ -10,7 +10,7 @@ use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::v1alpha1::{self, IfExists, MultiShard, RECOVERED};
+use multigres_crds::v1alpha1::{self, MultiShard, RECOVERED};
 use multigres_planner::Reason;
 use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
 
@@ -19,7 +19,8 @@ use crate::build::restore::recovery;
 use crate::controllers::child::secrets::other_shards;
 use crate::controllers::child::wanted::Wanted;
 use crate::controllers::shard::Context;
-use crate::controllers::shard::restore::{self, Attempt, RestoreReport};
+use crate::controllers::shard::restore::{self, Attempt, RestoreReport, former_volume};
+use crate::observe::ObjectKey;
 use crate::status::recovery::Outcome;
 use crate::status::{ConditionState, Trouble};
 
@@ -79,13 +80,26 @@ async fn of_own(
         wanted.kept.extend(Attempt::observe(shard, cx, &name).into_log(now));
         return Break(RestoreReport { recovered: recorded(shard), ..RestoreReport::default() });
     }
-    let is_asked = shard.spec.backup.if_exists == Some(IfExists::Restore);
+    let is_asked = shard.spec.backup.restores_existing();
     if is_asked && loses_its_volumes(shard, cx) {
         let trouble = Trouble::passing(Reason::Restoring, "The former volumes are still being deleted.");
         return Break(RestoreReport { trouble: Some(trouble), ..RestoreReport::default() });
     }
     if !is_asked || restore::has_data(shard, cx) || restore::condition(shard).is_some() {
         return Continue(recorded(shard));
+    }
+    let claim = ObjectKey::new("PersistentVolumeClaim", shard.namespace_str(), &shard.spec.backup_claim());
+    // A claim that is created now would get a new volume.
+    if cx.objects.get(&claim).is_none()
+        && let Some(trouble) = former_volume::objection(shard, cx, false).await
+    {
+        wanted.hold(&["PersistentVolumeClaim", "Deployment"]);
+        let (condition, trouble) = waiting(trouble);
+        return Break(RestoreReport {
+            recovered: Some(condition),
+            trouble: Some(trouble),
+            ..RestoreReport::default()
+        });
     }
     let objects = recovery(&restore::with_sizes(shard, sizes), &cx.environment);
     let request = objects.first().and_then(|first| first.label(REQUEST)).unwrap_or_default();
@@ -97,20 +111,24 @@ async fn of_own(
     }
     let output = attempt.message(cx).await.as_deref().map(Outcome::read);
     let needed_bytes = output.as_ref().and_then(|output| output.needed_bytes);
+    let is_empty = step == RestoreStep::Start && output.as_ref().is_some_and(|output| output.is_empty);
+    let against_empty = if is_empty { expected_data(shard, cx).await } else { None };
     // Without its message, not even a Job that has succeeded says anything.
+    let is_open = output.is_none() || against_empty.is_some();
     let ended = situation.job.and_then(|(run, _)| run.ended);
     let is_repeated =
-        ended.is_some_and(|(at, is_good)| (!is_good || output.is_none()) && now.duration_since(at) > RETRY);
+        ended.is_some_and(|(at, is_good)| (!is_good || is_open) && now.duration_since(at) > RETRY);
     if step != RestoreStep::Replace {
         wanted.kept.extend([attempt.claim].into_iter().chain((!is_repeated).then_some(attempt.job)));
     }
     let (condition, trouble) = match (step, output) {
         (RestoreStep::Start, Some(output)) if output.is_empty => {
             let empty = ConditionState::new(RECOVERED, false, Reason::NoBackups, EMPTY);
-            match objection(shard, cx) {
+            match (against_empty, objection(shard, cx)) {
+                (Some(trouble), _) => waiting(trouble),
                 // The other shards need the stored condition, which no pass would write once there are volumes.
-                None if reason(shard) == Some(Reason::NoBackups) => return Continue(Some(empty)),
-                trouble => (empty, trouble.unwrap_or_else(about_to_start)),
+                (None, None) if reason(shard) == Some(Reason::NoBackups) => return Continue(Some(empty)),
+                (None, trouble) => (empty, trouble.unwrap_or_else(about_to_start)),
             }
         }
         // The scripts of the pods depend on the stored condition.
@@ -136,6 +154,14 @@ async fn of_own(
         }
     };
     Break(RestoreReport { recovered: Some(condition), trouble: Some(trouble), condition: None, needed_bytes })
+}
+
+/// The reason to expect data, although the repository of a shard is empty.
+async fn expected_data(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
+    let message = "The repository is empty, and backup.ifExists is Require. Correct the location of the backups. For a new \
+                   database, set ifExists to Restore.";
+    let required = || shard.spec.requires_backups().then(|| Trouble::lasting(Reason::RestoreFailed, message));
+    former_volume::objection(shard, cx, true).await.or_else(required)
 }
 
 /// True if a new shard has only data volumes that are being deleted.

@@ -27,7 +27,7 @@ pub fn failed_check(shard: &MultiShard, pods: &[(ObjectKey, Observed)], roles: &
             format!("Image {image} of pod {pod} cannot be used: {why}. Use another image."),
         ),
         FailedCheck::Copy { why } => {
-            Trouble::lasting(Reason::CopyFailed, format!("Pod {pod} gets no data: {why}."))
+            Trouble::lasting(Reason::CopyFailed, format!("Pod {pod} does not start: {why}."))
         }
         FailedCheck::Bucket { why } if is_moving(shard) => Trouble::lasting(
             Reason::BucketUnusable,

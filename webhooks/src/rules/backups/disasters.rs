@@ -1,25 +1,29 @@
 //! The rule for databases that come back from their own backups, and for encrypted ones.
 
+use std::collections::BTreeSet;
+
 use multigres_crds::resolve::{backup, backup_setting};
 use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{Backup, DatabaseTemplateSpec, IfExists, MultigresClusterSpec};
 
-use crate::document::path::Path;
+use crate::document::path::{FieldPath, Path};
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::report::{Reason, quote};
 
 const BACKUP: Path<'static> = Path::new("spec.backup");
+const VOLUME: &str = "spec.backup.filesystem.persistentVolumeName";
 
 rule!(
-    /// `ifExists: Restore`, `takeOverFrom` and encryption need `workloadRevision` 8. `takeOverFrom` names the mark of a bucket.
+    /// `ifExists`, `takeOverFrom` and encryption need `workloadRevision` 8. `takeOverFrom` names the mark of a bucket, and `acceptGapAt` a WAL position. A `persistentVolumeName` serves one shard, and stays.
     B12 = cluster: of_cluster, child: of_shard
 );
 
 /// True if a database may get its data from its own backups, so that it needs no other source.
 pub(crate) fn may_come_back(cluster: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> bool {
-    backup_setting(cluster, database, |backup| backup.if_exists.as_ref()) == Some(&IfExists::Restore)
+    backup_setting(cluster, database, |backup| backup.if_exists.as_ref())
+        .is_some_and(|it| *it != IfExists::Refuse)
 }
 
 fn of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
@@ -27,24 +31,69 @@ fn of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     if let Some(shared) = &cluster.backup {
         check(&BACKUP, shared, cluster.workload_revision, report);
     }
+    let mut named = BTreeSet::new();
     cx.new.each_database(|path, database| {
         let (name, spec) = (&database.template.name, &database.template.spec);
         if let Some(own) = &spec.backup {
             check(&path.field("spec.backup"), own, cluster.workload_revision, report);
         }
-        let Some(former) = backup_setting(cluster, spec, |backup| backup.take_over_from.as_ref()) else {
-            return;
-        };
-        let before =
-            cx.old.as_ref().and_then(|old| Some(backup(old.spec(), &old.spec().database(name)?.spec)));
-        if before.is_none_or(|before| before.take_over_from.as_ref() != Some(former)) {
-            report.warn(format!(
-                "{} takes its backups from {}; stop that cluster first",
-                quote(name),
-                quote(former)
-            ));
+        let before = cx.old.as_ref().and_then(|old| Some(backup(old.spec(), &old.spec().database(name)?.spec)));
+        let now = backup(cluster, spec);
+        warn_of_other_data(name, spec, &now, before.as_ref(), report);
+
+        let is_own = spec.backup.as_ref().is_some_and(Backup::has_location);
+        let field = if is_own { FieldPath::from(&path.field(VOLUME)) } else { FieldPath::parse(VOLUME) };
+        let volume = persistent_volume(&now);
+        if let Some(volume) = volume
+            && (database.groups.iter().map(|group| group.shards).sum::<i32>() > 1 || !named.insert(volume.to_owned()))
+        {
+            let message = "each shard needs a volume of its own; remove this, and reserve each volume with its claimRef";
+            report.error(field, Reason::Forbidden, volume, message);
+        } else if let Some(before) = before.filter(|_| cx.old.as_ref().is_some_and(|old| old.may_have_data(name)))
+            && (before.filesystem.is_some() && now.filesystem.is_some() && before.volume_name() == now.volume_name())
+            && persistent_volume(&before) != volume
+        {
+            let message = "the claim of the backups has its volume; set it back, or move them with another filesystem.name";
+            report.error(field, Reason::Forbidden, volume.unwrap_or_default(), message);
         }
     });
+}
+
+fn persistent_volume(backup: &Backup) -> Option<&str> {
+    backup.filesystem.as_ref()?.persistent_volume_name.as_deref()
+}
+
+/// Warns about the settings that decide which data a database gets. `before` are those of an existing database.
+fn warn_of_other_data(
+    name: &str,
+    spec: &DatabaseTemplateSpec,
+    now: &Backup,
+    before: Option<&Backup>,
+    report: &mut Reporter<'_>,
+) {
+    let name = quote(name);
+    let is_new = |value: &&String, of: fn(&Backup) -> Option<&String>| before.and_then(of) != Some(*value);
+    if let Some(former) = now.take_over_from.as_ref().filter(|it| is_new(it, |it| it.take_over_from.as_ref()))
+    {
+        report.warn(format!(
+            "{name} takes its backups from {}; that cluster stops serving, or you must stop it",
+            quote(former)
+        ));
+    }
+    if let Some(at) = now.accept_gap_at.as_ref().filter(|it| is_new(it, |it| it.accept_gap_at.as_ref())) {
+        report.warn(format!(
+            "if {name} comes back from its backups, it may lose all commits after {}",
+            quote(at)
+        ));
+    }
+    let source = [("restoreFrom", spec.restore_from.is_some()), ("importFrom", spec.import_from.is_some())];
+    for (field, _) in
+        source.iter().filter(|(_, is_set)| *is_set && before.is_none() && now.restores_existing())
+    {
+        report.warn(format!(
+            "{name}: backups in its own location come before {field}; remove ifExists for a fresh copy"
+        ));
+    }
 }
 
 fn of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
@@ -57,7 +106,7 @@ fn check(path: &Path<'_>, backup: &Backup, revision: Option<i32>, report: &mut R
     let key =
         if backup.s3.is_some() { "s3.encryptionKeySecretRef" } else { "filesystem.encryptionKeySecretRef" };
     let used = [
-        ("ifExists", backup.if_exists == Some(IfExists::Restore)),
+        ("ifExists", backup.restores_existing()),
         ("takeOverFrom", backup.take_over_from.is_some()),
         (key, backup.encryption_key().is_some()),
     ];
@@ -77,6 +126,14 @@ fn check(path: &Path<'_>, backup: &Backup, revision: Option<i32>, report: &mut R
         let message = format!("{} is not a mark; copy NAMESPACE_CLUSTER_UID from the status", quote(mark));
         report.error(&path.field("takeOverFrom"), Reason::Invalid, mark, message);
     }
+    let is_half =
+        |half: &str| u32::from_str_radix(half, 16).is_ok_and(|number| format!("{number:X}") == half);
+    let is_position = |at: &str| at.split_once('/').is_some_and(|(high, low)| is_half(high) && is_half(low));
+    if let Some(at) = backup.accept_gap_at.as_ref().filter(|at| !is_position(at)) {
+        let message =
+            format!("{} is not a WAL position such as 0/5000000; copy it from the status", quote(at));
+        report.error(&path.field("acceptGapAt"), Reason::Invalid, at, message);
+    }
 }
 
 #[cfg(test)]
@@ -84,7 +141,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::engine::testing::{create, refusals};
-    use crate::testing::{Edit, edit};
+    use crate::testing::{Edit, SHORT, edit};
 
     fn with(revision: i32, backup: Value) -> Vec<Edit> {
         vec![edit("/spec", "/workloadRevision", json!(revision)), edit("/spec", "/backup", backup)]
@@ -92,20 +149,50 @@ mod tests {
 
     #[test]
     fn each_field_needs_its_revision_and_a_takeover_its_mark() {
-        let taken =
-            |name: &str| format!("\"{name}\" takes its backups from \"a_b_c\"; stop that cluster first");
+        let taken = |name: &str| {
+            format!(
+                "\"{name}\" takes its backups from \"a_b_c\"; that cluster stops serving, or you must stop it"
+            )
+        };
         create(
             "B12",
             &[
                 (with(8, json!({"ifExists": "Restore"})), &[]),
                 (with(7, json!({"ifExists": "Refuse"})), &[]),
                 (with(7, json!({"ifExists": "Restore"})), &["Forbidden spec.backup.ifExists"]),
+                (with(7, json!({"ifExists": "Require"})), &["Forbidden spec.backup.ifExists"]),
                 (with(8, json!({"takeOverFrom": "a_b_c"})), &[&taken("short"), &taken("full")]),
             ],
         );
         assert!(
             refusals("B12", &[], &with(8, json!({"takeOverFrom": "../a_b_c"}))).contains("is not a mark")
         );
+    }
+
+    #[test]
+    fn a_gap_is_named_as_postgresql_writes_it() {
+        for (at, is_refused) in
+            [("0/5000000", false), ("A/0", false), ("0/05000000", true), ("0/a", true), ("$(x)", true)]
+        {
+            let said = refusals("B12", &[], &with(8, json!({"acceptGapAt": at})));
+            assert_eq!(said.contains("is not a WAL position"), is_refused, "{at}: {said}");
+        }
+    }
+
+    #[test]
+    fn a_persistent_volume_serves_one_shard_and_stays() {
+        let volume = |name: &str, persistent: Option<&str>| json!({"filesystem": {"name": name, "persistentVolumeName": persistent}});
+        let own = |name, persistent| vec![edit(SHORT, "/spec/backup", volume(name, persistent))];
+        for (old, new, words) in [
+            (own("a", Some("x")), own("a", Some("x")), ""),
+            (own("a", Some("x")), own("b", Some("y")), ""),
+            (own("a", Some("x")), own("a", None), "set it back"),
+            (own("a", None), own("a", Some("x")), "set it back"),
+            (Vec::new(), with(8, volume("a", Some("x"))), "a volume of its own"),
+        ] {
+            let said = refusals("B12", &old, &new);
+            assert!(said.contains(words) && said.is_empty() == words.is_empty(), "{new:?}: {said}");
+        }
     }
 
     #[test]

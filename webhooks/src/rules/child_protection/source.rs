@@ -221,6 +221,7 @@ impl FieldSource<'_> {
                 [Field("compression"), ..] => backup.compression.is_some(),
                 [Field("ifExists"), ..] => backup.if_exists.is_some(),
                 [Field("takeOverFrom"), ..] => backup.take_over_from.is_some(),
+                [Field("acceptGapAt"), ..] => backup.accept_gap_at.is_some(),
                 _ => backup.has_location(),
             })
         };

@@ -1,0 +1,36 @@
+//! Keeps the instances of a shard from serving data that is older than its archive, or not the requested one.
+
+use multigres_crds::names;
+use multigres_crds::revision::Feature;
+use multigres_crds::v1alpha1::MultiShardSpec;
+use multigres_planner::logins::IS_NEW_COPY;
+use multigres_planner::shell;
+
+use super::pooler::pooler_host;
+use crate::build::{Environment, restore};
+
+/// Key of the script in the ConfigMap, where `copy_data.sh` looks for it.
+const FILE: &str = "compare.sh";
+const SCRIPT: &str = include_str!("../../pod/live/compare.sh");
+
+/// The script and its key, if the pods of the shard run it.
+pub fn file(shard: &MultiShardSpec, namespace: &str, env: &Environment) -> Option<(&'static str, String)> {
+    let voters = shard.voting_pools().flat_map(|pool| {
+        let set = shard.names().pool(&pool.name);
+        (0..pool.replicas).map(move |ordinal| pooler_host(&names::instance(&set, ordinal), namespace, env))
+    });
+    let to_catch_up = match (shard.backup.restores_existing(), shard.pods.has(Feature::Disasters)) {
+        (true, _) => "",
+        (false, true) => "backup.ifExists: Restore",
+        (false, false) => "backup.ifExists: Restore and workloadRevision: 8",
+    };
+    let variables = [
+        ("PEERS", voters.collect::<Vec<_>>().join(" ")),
+        ("DATABASE", shard.database.clone()),
+        ("IS_NEW_COPY", IS_NEW_COPY.to_owned()),
+        ("TO_CATCH_UP", to_catch_up.to_owned()),
+        ("REQUEST", shard.restore_from.as_deref().map(restore::request).unwrap_or_default()),
+    ];
+    let lines = variables.map(|(name, value)| format!("{name}={}\n", shell::quote(&value)));
+    shard.pods.has(Feature::FirstCopy).then(|| (FILE, lines.concat() + SCRIPT))
+}

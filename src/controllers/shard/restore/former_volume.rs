@@ -1,0 +1,121 @@
+//! Finds the backup volume of a lost shard. Kubernetes keeps a retained volume for its deleted claim, and gives a new claim of
+//! the same name another one, which is empty.
+
+use k8s_openapi::api::core::v1::PersistentVolume;
+use kube::ResourceExt;
+use kube::api::{Api, ListParams};
+use multigres_crds::kind::StoredObject;
+use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Reason;
+
+use crate::controllers::child::volumes::unreachable;
+use crate::controllers::shard::Context;
+use crate::observe::ObjectKey;
+use crate::status::Trouble;
+
+/// Number of volumes in one answer of the API server.
+const PAGE: u32 = 500;
+
+/// The reason why a shard waits for its former backup volume. `has_other` is true if its claim has an empty one.
+pub async fn objection(shard: &MultiShard, cx: &Context, has_other: bool) -> Option<Trouble> {
+    let named = &shard.spec.backup.filesystem.as_ref()?.persistent_volume_name;
+    let (namespace, claim) = (shard.namespace_str(), shard.spec.backup_claim());
+    let mut volumes = match reserved_for(cx, namespace, &claim).await {
+        Ok(volumes) => volumes,
+        // An installation may lack this permission.
+        Err(kube::Error::Api(status)) if status.code == 403 => {
+            tracing::warn!(
+                claim,
+                "a released volume would not be noticed; let the operator list persistentvolumes"
+            );
+            return None;
+        }
+        Err(error) => return Some(unreachable("the persistent volumes", &error)),
+    };
+    volumes.retain(|volume| named.as_ref().is_none_or(|named| volume.name_any() == *named));
+    let present = cx.objects.get(&ObjectKey::new("PersistentVolumeClaim", namespace, &claim));
+    let former = former(&volumes, present.as_ref().map(|claim| &*claim.uid), has_other)?.name_any();
+    let free = format!(
+        r#"kubectl patch pv {former} -p '{{"spec":{{"claimRef":{{"uid":null,"resourceVersion":null}}}}}}'"#
+    );
+    let again =
+        if has_other { ". Then delete the cluster and that claim, and create the cluster again" } else { "" };
+    let message = format!(
+        "Volume {former} may have the backups of an earlier claim {claim}. To restore them, run {free}{again}. To start \
+         empty, remove backup.ifExists."
+    );
+    Some(Trouble::lasting(Reason::RestoreFailed, message))
+}
+
+/// The newest retained volume that the claim with the uid `present` does not have, and will not get.
+fn former<'v>(
+    volumes: &'v [PersistentVolume],
+    present: Option<&str>,
+    has_other: bool,
+) -> Option<&'v PersistentVolume> {
+    let owner = |volume: &'v PersistentVolume| volume.spec.as_ref()?.claim_ref.as_ref()?.uid.as_deref();
+    // Without a uid, a volume waits for the next claim of that name.
+    if !has_other && volumes.iter().any(|volume| owner(volume).is_none()) {
+        return None;
+    }
+    let is_retained = |volume: &PersistentVolume| {
+        let policy = volume.spec.as_ref().and_then(|spec| spec.persistent_volume_reclaim_policy.as_deref());
+        policy == Some("Retain") && volume.metadata.deletion_timestamp.is_none()
+    };
+    let others = volumes
+        .iter()
+        .filter(|volume| is_retained(volume) && owner(volume).is_none_or(|uid| Some(uid) != present));
+    others.max_by_key(|volume| volume.creation_timestamp().map(|time| time.0))
+}
+
+/// The volumes that name a claim.
+async fn reserved_for(cx: &Context, namespace: &str, claim: &str) -> kube::Result<Vec<PersistentVolume>> {
+    let names_claim = |volume: &PersistentVolume| {
+        let named = volume.spec.as_ref().and_then(|spec| spec.claim_ref.as_ref());
+        named
+            .is_some_and(|it| it.namespace.as_deref() == Some(namespace) && it.name.as_deref() == Some(claim))
+    };
+    let (api, mut found) = (Api::<PersistentVolume>::all(cx.client.clone()), Vec::new());
+    let mut params = ListParams::default().limit(PAGE);
+    loop {
+        let page = api.list(&params).await?;
+        params.continue_token = page.metadata.continue_.filter(|token| !token.is_empty());
+        found.extend(page.items.into_iter().filter(names_claim));
+        if params.continue_token.is_none() {
+            return Ok(found);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn volume(minute: u8, uid: Option<&str>, policy: &str) -> PersistentVolume {
+        serde_json::from_value(json!({
+            "metadata": {"name": format!("pv-{minute}"), "creationTimestamp": format!("2026-11-30T02:{minute:02}:00Z")},
+            "spec": {"claimRef": {"uid": uid}, "persistentVolumeReclaimPolicy": policy},
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn only_a_retained_volume_that_the_claim_does_not_get_is_awaited() {
+        let kept = |minute, uid| volume(minute, uid, "Retain");
+        for (volumes, has_other, expected) in [
+            (vec![], false, None),
+            (vec![kept(1, Some("old")), kept(2, Some("older"))], false, Some("pv-2")),
+            (vec![volume(1, Some("old"), "Delete")], false, None),
+            (vec![kept(1, None), kept(2, Some("old"))], false, None),
+            (vec![kept(1, Some("present"))], true, None),
+            (vec![kept(1, Some("old")), kept(2, Some("present"))], true, Some("pv-1")),
+            (vec![kept(1, None), kept(2, Some("present"))], true, Some("pv-1")),
+        ] {
+            let found =
+                former(&volumes, has_other.then_some("present"), has_other).map(ResourceExt::name_any);
+            assert_eq!(found.as_deref(), expected, "{volumes:?}");
+        }
+    }
+}
