@@ -15,7 +15,7 @@ pub const SECRET_KEY: &str = "correct-horse-battery-staple";
 /// Starts an S3 server with TLS, and stores the certificate of its authority.
 pub async fn serve_buckets(kubectl: &Kubectl, report: &Report) -> anyhow::Result<()> {
     let authority = Authority::new()?;
-    let server = authority.server_named(&["s3.multigres.svc"])?;
+    let server = authority.server_named(&["s3.multigres.svc", "s3.multigres"])?;
     for (name, data) in [
         ("s3-tls", json!({"tls.crt": server.certificate, "tls.key": server.key})),
         ("s3-ca", json!({"ca.crt": authority.identity().certificate})),

@@ -50,7 +50,8 @@ pub async fn a_standby_takes_backups(bench: &mut Bench) -> anyhow::Result<()> {
     let scheduled = async {
         loop {
             let records = cluster.api::<MultigresBackup>().list(&ListParams::default()).await?.items;
-            let mut scheduled = records.into_iter().filter(|record| record.spec.schedule.is_some());
+            let mut scheduled =
+                records.into_iter().filter(|record| record.spec.schedule.as_deref() == Some("often"));
             if let Some(record) = scheduled.find(has_ended) {
                 return anyhow::Ok(record);
             }

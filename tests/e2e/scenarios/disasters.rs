@@ -25,9 +25,10 @@ pub const KEY: &str = "correct horse battery staple";
 const SECRET_ROW: &str = "a row that nobody may read";
 /// The bucket after the first scenario, which the second one begins with.
 const SAVED: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/bucket");
-const ROWS: &str = "select count(*) from kept";
+pub const ROWS: &str = "select count(*) from kept";
+pub const NOW: &str = r#"select to_char(now() at time zone 'utc', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')"#;
 
-fn manifest() -> Manifest {
+pub fn manifest() -> Manifest {
     let manifest = in_a_bucket("phoenix").within(NAMESPACE);
     let settings = "          ifExists: Restore\n          compression: none\n          s3:\n            \
                     encryptionKeySecretRef: {name: encryption, key: key}\n";
@@ -35,15 +36,15 @@ fn manifest() -> Manifest {
 }
 
 /// Creates the namespace with what a team keeps outside of it.
-async fn prepare(node: &Node, key: &str) -> anyhow::Result<()> {
-    create_namespace(node, NAMESPACE).await?;
+pub async fn prepare(node: &Node, namespace: &str, key: &str) -> anyhow::Result<()> {
+    create_namespace(node, namespace).await?;
     for name in ["s3-keys", "s3-ca"] {
         let found = Api::<Secret>::namespaced(node.client(), ELSEWHERE).get(name).await?;
         let copy =
             Secret { metadata: ObjectMeta { name: Some(name.to_owned()), ..ObjectMeta::default() }, ..found };
-        Api::namespaced(node.client(), NAMESPACE).create(&PostParams::default(), &copy).await?;
+        Api::namespaced(node.client(), namespace).create(&PostParams::default(), &copy).await?;
     }
-    write_key(node, NAMESPACE, key).await
+    write_key(node, namespace, key).await
 }
 
 /// Writes `key` into the Secret `encryption`.
@@ -55,7 +56,7 @@ pub async fn write_key(node: &Node, namespace: &str, key: &str) -> anyhow::Resul
 }
 
 /// Waits until a condition of the shard has some words, and returns its message.
-async fn until_said(node: &Node, words: &str) -> anyhow::Result<String> {
+pub async fn until_said(node: &Node, words: &str) -> anyhow::Result<String> {
     patiently(|| async {
         let shards = Api::<MultiShard>::namespaced(node.client(), NAMESPACE)
             .list(&kube::api::ListParams::default())
@@ -72,7 +73,7 @@ async fn until_said(node: &Node, words: &str) -> anyhow::Result<String> {
 }
 
 /// Adds a hundred rows, and waits until they are archived.
-async fn write(cluster: &Cluster) -> anyhow::Result<()> {
+pub async fn write(cluster: &Cluster) -> anyhow::Result<()> {
     let pod = primary(cluster).await?;
     let rows = format!(
         "create table if not exists kept (words text); insert into kept select '{SECRET_ROW}' from generate_series(1, 100)"
@@ -101,13 +102,13 @@ async fn lose(bench: &Bench, cluster: Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn with_bucket(bench: &mut Bench) -> anyhow::Result<()> {
+pub async fn with_bucket(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
     create_namespace(&bench.node, ELSEWHERE).await?;
     serve_buckets(&bench.node.kubectl(), &bench.report).await
 }
 
-async fn in_bucket(node: &Node, script: &str) -> anyhow::Result<String> {
+pub async fn in_bucket(node: &Node, script: &str) -> anyhow::Result<String> {
     node.kubectl()
         .must(["-n", ELSEWHERE, "exec", "s3", "--", "sh", "-ec", &format!("cd {BUCKET}; {script}")])
         .await
@@ -115,10 +116,9 @@ async fn in_bucket(node: &Node, script: &str) -> anyhow::Result<String> {
 
 /// The namespace is lost twice. The second time, it first gets a wrong key.
 pub async fn the_same_manifest_finds_its_backups(bench: &mut Bench) -> anyhow::Result<()> {
-    const NOW: &str = r#"select to_char(now() at time zone 'utc', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')"#;
     with_bucket(bench).await?;
     let (node, report) = (&bench.node, &bench.report);
-    prepare(node, KEY).await?;
+    prepare(node, NAMESPACE, KEY).await?;
     let cluster = Cluster::applied(node, report, manifest()).await?;
     write(&cluster).await?;
     let time = read(&cluster, NOW)
@@ -130,13 +130,13 @@ pub async fn the_same_manifest_finds_its_backups(bench: &mut Bench) -> anyhow::R
     write(&cluster).await?;
     lose(bench, cluster).await?;
 
-    prepare(node, KEY).await?;
+    prepare(node, NAMESPACE, KEY).await?;
     let cluster = Cluster::applied(node, report, manifest()).await?;
     has_come_back(&cluster, 200).await?;
     write(&cluster).await?;
     lose(bench, cluster).await?;
 
-    prepare(node, "another key").await?;
+    prepare(node, NAMESPACE, "another key").await?;
     let corrected = async {
         report.note(&until_said(node, "the encryption key is wrong").await?);
         write_key(node, NAMESPACE, KEY).await
@@ -169,7 +169,9 @@ pub async fn another_control_plane_takes_over(bench: &mut Bench) -> anyhow::Resu
     let copied =
         kubectl.must(["cp", &format!("{SAVED}/phoenix"), &format!("{ELSEWHERE}/s3:{BUCKET}/phoenix")]).await;
     copied.context("run the_same_manifest_finds_its_backups first")?;
-    prepare(node, KEY).await?;
+    // An owner that has archived lately would get some minutes to answer.
+    in_bucket(node, "find . -type f -exec touch -d '10 minutes ago' {} +").await?;
+    prepare(node, NAMESPACE, KEY).await?;
     let mut manifest = manifest();
     kubectl.must_with_stdin(["apply", "-f", "-"], &manifest.text).await?;
     let said = until_said(node, "takeOverFrom").await?;
@@ -180,6 +182,7 @@ pub async fn another_control_plane_takes_over(bench: &mut Bench) -> anyhow::Resu
         manifest.text.replace("ifExists: Restore", &format!("ifExists: Restore\n          {field}"));
     let cluster = Cluster::applied(node, report, manifest).await?;
     has_come_back(&cluster, 300).await?;
+    until_said(node, "has not answered").await?;
     write(&cluster).await?;
 
     in_bucket(node, "cd phoenix/orders/multigres/owner; mv ./* disaster_phoenix_elsewhere").await?;

@@ -8,6 +8,7 @@ mod cascade;
 mod cell_etcd;
 mod certificates;
 mod clients;
+mod comebacks;
 mod copies;
 mod corrections;
 mod direct;
@@ -52,8 +53,10 @@ mod single;
 mod sizes;
 mod sizing;
 mod slots;
+mod snapshots;
 mod speed;
 mod stranded;
+mod takeover;
 pub mod upgrade;
 mod volumes;
 
@@ -96,6 +99,7 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
         single::NAMESPACE,
         sizes::NAMESPACE,
         stranded::NAMESPACE,
+        takeover::FORMER,
     ];
     [two_cells().namespace].into_iter().chain(bringup::NAMESPACES).chain(sizing::NAMESPACES).chain(own)
 }
@@ -289,6 +293,13 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(repository::backups_move_to_a_bucket, "Backups move from a volume to a bucket"),
     scenario!(disasters::the_same_manifest_finds_its_backups, "A namespace is lost twice"),
     scenario!(disasters::volumes_are_enough, "A cluster is created again on its volumes"),
+    scenario!(snapshots::old_volumes_wait_or_catch_up, "Volumes come back from snapshots"),
+    scenario!(comebacks::a_released_volume_is_awaited, "The backup volume is released"),
+    scenario!(comebacks::a_gap_has_a_way_out, "The archive of a lost cluster has gaps"),
+    scenario!(comebacks::the_volume_of_a_recovery_grows, "A recovery fills its volume"),
+    scenario!(comebacks::another_restore_gets_no_earlier_result, "A restore is repeated under one name"),
+    scenario!(takeover::a_takeover_loses_no_write, "A bucket is taken over under writes"),
+    scenario!(takeover::an_unfinished_takeover_is_taken_back, "A takeover is taken back"),
     scenario!(copies::a_slow_restore_shows_its_progress, "The Job of a restore is slow"),
     scenario!(copies::copies_are_compared, "The speed of copies, and that of plain pgBackRest"),
     scenario!(

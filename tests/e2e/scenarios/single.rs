@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::backups::{backed_up, completed, request};
 use super::restore::{archive, has_words, read};
+use super::snapshots::{ROLL_BACK, SNAPSHOT};
 use crate::bench::{Bench, delete_namespace, with_wanted_postgresql};
 use crate::cluster::{Cluster, Manifest, Seen, create_namespace};
 use crate::episode::Episode;
@@ -15,11 +16,8 @@ pub const NAMESPACE: &str = "preview";
 /// Fails unless the server holds its lock, and then kills it.
 const LOCKED_AND_KILLED: &str =
     "flock -n /data/single.lock true; [ $? = 1 ] && kill -KILL $(head -n 1 /data/pg_data/postmaster.pid)";
-/// Copies what the check of a volume reads.
-const SNAPSHOT: &str =
-    "cd /data/pg_data && mkdir ../snapshot && cp -r --parents multigres pg_wal/0* ../snapshot";
 
-/// The instance loses its pod, is restarted and backed up, and loses its volume. Its rows are then restored to three instances.
+/// The instance loses its pod, is restarted and backed up, gets an older volume, and loses it. Its rows are then restored to three instances.
 pub async fn one_instance_restarts_and_becomes_three(bench: &mut Bench) -> anyhow::Result<()> {
     let (node, report) = (&bench.node, &bench.report);
     create_namespace(node, NAMESPACE).await?;
@@ -45,16 +43,21 @@ pub async fn one_instance_restarts_and_becomes_three(bench: &mut Bench) -> anyho
     small.shell_beside_postgres(pod, SNAPSHOT).await?;
     small.local_sql(pod, "insert into kept select generate_series(101, 150)").await?;
     archive(&small, pod).await?;
-    let refusal =
-        small.shell_beside_postgres(pod, "! PGDATA=/data/snapshot sh /etc/pgctld/single.sh check").await?;
-    ensure!(refusal.contains("rolled back"), "an older volume is not refused: {refusal}");
     small.journal.retire();
-    small.show(&["delete", "--wait=false", &format!("pvc/data-{pod}"), &format!("pod/{pod}")]).await?;
-    let is_lost = |seen: &Seen| {
-        let conditions = seen.shard_status().conditions;
-        seen.is("Ready", "False") && conditions.iter().any(|one| one.message.contains("has lost its data"))
+    small.shell_beside_postgres(pod, &format!("cd /data; pkill -STOP -x postgres; {ROLL_BACK}")).await?;
+    small.show(&["delete", "pod", pod, "--now"]).await?;
+    let says = |seen: &Seen, words: &str| {
+        seen.is("Ready", "False")
+            && seen.shard_status().conditions.iter().any(|one| one.message.contains(words))
     };
-    small.until("the status reports the lost volume", is_lost).await?;
+    small.until("the status reports the older volume", |seen| says(seen, "rolled back")).await?;
+    small.change(&[("        pools:", "        backup: {ifExists: Restore}\n        pools:")]).await?;
+    small.ready().await?;
+    let found = read(&small, "select count(*) from kept").await?;
+    ensure!(has_words(&found, &[150]), "the volume has not caught up: {found}");
+    archive(&small, pod).await?;
+    small.show(&["delete", "--wait=false", &format!("pvc/data-{pod}"), &format!("pod/{pod}")]).await?;
+    small.until("the status reports the lost volume", |seen| says(seen, "has lost its data")).await?;
 
     let volume = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}";
     let source = format!(

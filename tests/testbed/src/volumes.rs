@@ -17,7 +17,7 @@ use k8s_openapi::api::core::v1::{
 };
 use k8s_openapi::api::storage::v1::StorageClass;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
-use kube::api::{Api, DeleteParams, ObjectMeta, Patch, PatchParams, PostParams};
+use kube::api::{Api, DeleteParams, ListParams, ObjectMeta, Patch, PatchParams, PostParams};
 use kube::runtime::{WatchStreamExt, watcher};
 use kube::{Client, ResourceExt};
 use serde_json::json;
@@ -33,6 +33,8 @@ pub const STORAGE_CLASS: &str = "standard";
 pub const LIMITED_STORAGE_CLASS: &str = "limited";
 
 const STORAGE: &str = "storage";
+/// The annotation with which a volume outlasts its claim. Others are removed once they are released.
+pub const KEPT_VOLUME: &str = "testbed.multigres.com/kept";
 /// Annotation of a claim with the node that the scheduler has chosen for its first pod.
 const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 
@@ -157,6 +159,18 @@ async fn create(
 ) -> anyhow::Result<()> {
     let uid = claim.uid().context("the claim has no uid")?;
     let name = format!("pvc-{uid}");
+    // A real provisioner is called only if no volume waits for the claim.
+    let waits = |volume: &PersistentVolume| {
+        let named = volume.spec.as_ref().and_then(|spec| spec.claim_ref.as_ref());
+        volume.annotations().contains_key(KEPT_VOLUME)
+            && named.is_some_and(|it| {
+                (&it.name, &it.namespace) == (&claim.metadata.name, &claim.metadata.namespace)
+                    && it.uid.as_ref().is_none_or(|named| *named == uid)
+            })
+    };
+    if Api::<PersistentVolume>::all(client.clone()).list(&ListParams::default()).await?.iter().any(waits) {
+        return Ok(());
+    }
     let Some(source) = storage.source(&name, claim) else { return Ok(()) };
     let volume = PersistentVolume {
         spec: Some(PersistentVolumeSpec {
@@ -212,7 +226,11 @@ async fn remove_if_released(
     let class = volume.spec.as_ref().and_then(|spec| spec.storage_class_name.as_deref());
     let ours = is_served(class);
     let released = volume.status.as_ref().and_then(|status| status.phase.as_deref()) == Some("Released");
-    if ours && released && volume.metadata.deletion_timestamp.is_none() {
+    if ours
+        && released
+        && !volume.annotations().contains_key(KEPT_VOLUME)
+        && volume.metadata.deletion_timestamp.is_none()
+    {
         let name = volume.name_any();
         volumes.delete(&name, &DeleteParams::default()).await?;
         if class == Some(LIMITED_STORAGE_CLASS) {
