@@ -15,7 +15,7 @@ pub const SECRET_KEY: &str = "correct-horse-battery-staple";
 /// Starts an S3 server with TLS, and stores the certificate of its authority.
 pub async fn serve_buckets(kubectl: &Kubectl, report: &Report) -> anyhow::Result<()> {
     let authority = Authority::new()?;
-    let server = authority.server_named(&["s3.multigres.svc", "s3.multigres"])?;
+    let server = authority.server_named(&["s3.multigres.svc", "s3-again.multigres.svc"])?;
     for (name, data) in [
         ("s3-tls", json!({"tls.crt": server.certificate, "tls.key": server.key})),
         ("s3-ca", json!({"ca.crt": authority.identity().certificate})),
@@ -42,7 +42,7 @@ pub async fn restart_server(kubectl: &Kubectl, secret_key: &str, options: &str) 
 
 /// Deletes the S3 server with its data.
 pub async fn end_buckets(kubectl: &Kubectl) -> anyhow::Result<()> {
-    let all = ["-n", NAMESPACE, "delete", "pod,service,secret", "s3", "--ignore-not-found"];
+    let all = ["-n", NAMESPACE, "delete", "pod,service,secret", "s3", "s3-again", "--ignore-not-found"];
     kubectl.must(all).await.map(drop)
 }
 

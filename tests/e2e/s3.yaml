@@ -37,3 +37,9 @@ apiVersion: v1
 kind: Service
 metadata: {name: s3, namespace: multigres}
 spec: {selector: {app: s3}, ports: [{name: all, port: 7070}, {name: reads, port: 7071}]}
+---
+# Admission takes this for another server.
+apiVersion: v1
+kind: Service
+metadata: {name: s3-again, namespace: multigres}
+spec: {selector: {app: s3}, ports: [{name: all, port: 7070}]}

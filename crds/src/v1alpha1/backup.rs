@@ -129,7 +129,7 @@ pub struct FilesystemBackup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 20))]
     pub name: Option<String>,
-    /// The PersistentVolume that the claim binds, such as one with the backups of a lost cluster. Only for a single shard.
+    /// The persistent volume that the claim binds, such as one with the backups of a lost cluster. Only for a single shard.
     /// It cannot be changed later, except by a move to another location.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]

@@ -194,8 +194,10 @@ impl<'a> Importer<'a> {
         };
         let mut status = report::status(&self.name, &found, is_backed_up, progress);
         if let Some(copied) = earlier.filter(|_| status.step == ImportStep::Done) {
-            status.message +=
-                &format!(" Its copy is that of {copied}, from before this database was created.");
+            status.message = format!(
+                "{} Its copy is that of {copied}, from before this database was created.",
+                status.message
+            );
         }
         Ok(status)
     }

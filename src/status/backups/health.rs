@@ -14,6 +14,7 @@ pub const BACKED_UP: &str = "BackedUp";
 
 /// Input of the condition.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Health<'a> {
     /// The backup status of the shard.
     pub backups: &'a BackupStatus,

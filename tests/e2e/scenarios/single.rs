@@ -47,7 +47,8 @@ pub async fn one_instance_restarts_and_becomes_three(bench: &mut Bench) -> anyho
     small.shell_beside_postgres(pod, &format!("cd /data; pkill -STOP -x postgres; {ROLL_BACK}")).await?;
     small.show(&["delete", "pod", pod, "--now"]).await?;
     let says = |seen: &Seen, words: &str| {
-        seen.is("Ready", "False")
+        seen.is("Stalled", "True")
+            && !seen.is("Ready", "True")
             && seen.shard_status().conditions.iter().any(|one| one.message.contains(words))
     };
     small.until("the status reports the older volume", |seen| says(seen, "rolled back")).await?;

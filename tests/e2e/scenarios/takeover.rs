@@ -39,7 +39,7 @@ pub async fn a_takeover_loses_no_write(bench: &mut Bench) -> anyhow::Result<()> 
     prepare(node, NAMESPACE, KEY).await?;
     // Admission refuses a prefix that it knows from another cluster, so this one has another name for the server.
     let elsewhere = manifest().within(FORMER);
-    let text = elsewhere.text.replace("s3.multigres.svc", "s3.multigres");
+    let text = elsewhere.text.replace("s3.multigres.svc", "s3-again.multigres.svc");
     let former = Cluster::applied(node, report, Manifest { text, ..elsewhere }).await?;
     write(&former).await?;
     let said = waits(node, &manifest(), "takeOverFrom").await?;

@@ -298,7 +298,9 @@ async fn a_primary_that_refuses_clients_serves_no_writes() {
             (None, "True"),
         ] {
             let mut changes = json!({"is_primary": true});
-            cause.into_iter().for_each(|cause| changes[cause] = true.into());
+            if let Some(cause) = cause {
+                changes[cause] = true.into();
+            }
             instances.state.lock().finding = Some(answer_with(&changes));
             sleep(SETTLING).await;
             let status = server.get("multishards", "shop", &spec.names().name()).unwrap()["status"].take();
