@@ -1,4 +1,4 @@
-//! The result of the Job that looks for a shard's own backups, from the message that `src/pod/jobs/restore.sh` leaves.
+//! The result of the Job that looks for a shard's own backups, from the message that `src/pod/jobs/recovery.sh` leaves.
 
 use crate::build::restore::NO_BACKUPS;
 use crate::fields::values;

@@ -82,7 +82,7 @@
   prints: 0000000100000001 multigres 17-1 0000000100000002 0000000100000001
 - name: the replay of a Job prints a line only if it has advanced
   setup: |
-    eval "$(sed -n '/^is_recovered/,/^}/p' "$LIVE/../jobs/restore.sh")"; SERVER_LOG=log
+    eval "$(sed -n '/^is_recovered/,/^}/p' "$LIVE/../jobs/replay.sh")"; SERVER_LOG=log
     start() { :; }; pg_ctl() { :; }; say() { echo "$1"; }; sql() { [ "$round" -lt 250 ] || echo f; }
     sleep() { case $round in 1 | 130) echo "LOG:  restored log file \"$round\" from archive" >>log ;; esac; }
   script: is_recovered; echo $?
