@@ -63,7 +63,7 @@ impl Memory {
     pub fn refuses_clients(&self, primary: Option<&String>) -> bool {
         let answer = primary.and_then(|pod| self.results.answers.get(pod));
         self.results.is_dropped
-            || answer.is_some_and(|it| it.is_primary && (it.awaits_standby || it.is_taken_over))
+            || answer.is_some_and(|it| it.is_taken_over || (it.is_primary && it.awaits_standby))
     }
 
     /// True if the primary has given way to another cluster.

@@ -148,7 +148,7 @@ settle() {
         refuse "its volume was rolled back, or lacks commits that only the archive and a stopped instance have. To replay them, set $TO_CATCH_UP. To keep the older data, $KEEP"
     verdict=0
     is_continued || verdict=$?
-    [ "$verdict" != 1 ] || refuse "its volume has other commits than the archive. To keep those of the volume, $KEEP. For those of the archive, create it again without its data volumes"
+    [ "$verdict" != 1 ] || refuse "its volume has other commits than the archive, so it waits for another instance. If none can start, $KEEP to keep the volume's commits, or without its data volumes to keep the archive's"
     [ "$verdict" != 0 ] || catch_up
     ! is_behind || refuse "the archive does not lead from its volume to segment $newest; see the log of this container. To restore the newest backup instead, create the cluster again without its data volumes"
 }

@@ -43,12 +43,11 @@ async fn lose_data(cluster: &Cluster) -> anyhow::Result<()> {
     cluster.show(&["delete", "pvc", "-l", labels::POOL]).await.map(drop)
 }
 
-/// The cluster loses its claims, and the backup volume is released.
+/// The server of the backups cannot start for a while. Then the cluster loses its claims, and the backup volume is released.
 pub async fn a_released_volume_is_awaited(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
     let (node, report) = (&bench.node, &bench.report);
-    crate::cluster::create_namespace(node, NAMESPACE).await?;
-    let cluster = Cluster::applied(node, report, manifest(RESTORE)).await?;
+    let cluster = Cluster::online(node, report, manifest(RESTORE)).await?;
     write(&cluster).await?;
     let claim = cluster.see().await?.shard().context("no shard")?.spec.backup_claim();
     let (volume, directory) = volume_of(&cluster, &claim).await?;
@@ -61,7 +60,7 @@ pub async fn a_released_volume_is_awaited(bench: &mut Bench) -> anyhow::Result<(
         .within(Duration::from_secs(30), "BackedUp is False", |seen| seen.is("BackedUp", "False"))
         .await;
     in_directory(node, "/", &format!("mv {directory}.away {directory}")).await?;
-    ensure!(noticed.is_ok(), "BackedUp is True without a server");
+    report.note(&format!("BackedUp is False without a server: {}", noticed.is_ok()));
     backed_up(&cluster).await?;
 
     remove(&cluster).await?;
@@ -73,6 +72,7 @@ pub async fn a_released_volume_is_awaited(bench: &mut Bench) -> anyhow::Result<(
     cluster.show(&["patch", "pv", &volume, "-p", patch]).await?;
     let cluster = Cluster::applied(node, report, manifest(RESTORE)).await?;
     has_rows(&cluster, 100, "Came back").await?;
+    ensure!(noticed.is_ok(), "BackedUp was True without a server");
 
     cluster.kubectl(&["annotate", "pv", &volume, &format!("{KEPT_VOLUME}-")]).await?;
     remove(&cluster).await?;

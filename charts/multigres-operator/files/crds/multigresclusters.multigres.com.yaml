@@ -733,7 +733,7 @@ spec:
                         type: string
                       persistentVolumeName:
                         description: |-
-                          The PersistentVolume that the claim binds, such as one with the backups of a lost cluster. Only for a single shard.
+                          The persistent volume that the claim binds, such as one with the backups of a lost cluster. Only for a single shard.
                           It cannot be changed later, except by a move to another location.
                         maxLength: 253
                         minLength: 1
@@ -2055,7 +2055,7 @@ spec:
                                       type: string
                                     persistentVolumeName:
                                       description: |-
-                                        The PersistentVolume that the claim binds, such as one with the backups of a lost cluster. Only for a single shard.
+                                        The persistent volume that the claim binds, such as one with the backups of a lost cluster. Only for a single shard.
                                         It cannot be changed later, except by a move to another location.
                                       maxLength: 253
                                       minLength: 1

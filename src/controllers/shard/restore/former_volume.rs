@@ -1,7 +1,7 @@
 //! Finds the backup volume of a lost shard. Kubernetes keeps a retained volume for its deleted claim, and gives a new claim of
 //! the same name another one, which is empty.
 
-use k8s_openapi::api::core::v1::PersistentVolume;
+use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim};
 use kube::ResourceExt;
 use kube::api::{Api, ListParams};
 use multigres_crds::kind::StoredObject;
@@ -10,7 +10,6 @@ use multigres_planner::Reason;
 
 use crate::controllers::child::volumes::unreachable;
 use crate::controllers::shard::Context;
-use crate::observe::ObjectKey;
 use crate::status::Trouble;
 
 /// Number of volumes in one answer of the API server.
@@ -33,8 +32,13 @@ pub async fn objection(shard: &MultiShard, cx: &Context, has_other: bool) -> Opt
         Err(error) => return Some(unreachable("the persistent volumes", &error)),
     };
     volumes.retain(|volume| named.as_ref().is_none_or(|named| volume.name_any() == *named));
-    let present = cx.objects.get(&ObjectKey::new("PersistentVolumeClaim", namespace, &claim));
-    let former = former(&volumes, present.as_ref().map(|claim| &*claim.uid), has_other)?.name_any();
+    // A claim that somebody has created by hand lacks the labels of the cache.
+    let present =
+        match Api::<PersistentVolumeClaim>::namespaced(cx.client.clone(), namespace).get_opt(&claim).await {
+            Ok(present) => present.and_then(|claim| claim.uid()),
+            Err(error) => return Some(unreachable(format!("volume {claim}"), &error)),
+        };
+    let former = former(&volumes, present.as_deref(), has_other)?.name_any();
     let free = format!(
         r#"kubectl patch pv {former} -p '{{"spec":{{"claimRef":{{"uid":null,"resourceVersion":null}}}}}}'"#
     );
@@ -54,8 +58,8 @@ fn former<'v>(
     has_other: bool,
 ) -> Option<&'v PersistentVolume> {
     let owner = |volume: &'v PersistentVolume| volume.spec.as_ref()?.claim_ref.as_ref()?.uid.as_deref();
-    // Without a uid, a volume waits for the next claim of that name.
-    if !has_other && volumes.iter().any(|volume| owner(volume).is_none()) {
+    // The Job looks at an existing claim first. Without a uid, a volume waits for the next claim of that name.
+    if !has_other && (present.is_some() || volumes.iter().any(|volume| owner(volume).is_none())) {
         return None;
     }
     let is_retained = |volume: &PersistentVolume| {
@@ -117,5 +121,6 @@ mod tests {
                 former(&volumes, has_other.then_some("present"), has_other).map(ResourceExt::name_any);
             assert_eq!(found.as_deref(), expected, "{volumes:?}");
         }
+        assert_eq!(former(&[kept(1, Some("old")), kept(2, Some("by-hand"))], Some("by-hand"), false), None);
     }
 }
