@@ -58,7 +58,7 @@ pub async fn an_unusable_bucket_is_reported(bench: &mut Bench) -> anyhow::Result
     bench.discard_cluster().await
 }
 
-/// A running database stops its backups when its prefix is handed over, but not its archive. Once the prefix has no
+/// A running database stops its backups and its archive when its prefix has a foreign mark, but serves. Once the prefix has no
 /// mark, it marks it again without a restart.
 async fn backups_follow_the_mark(kubectl: &Kubectl, cluster: &Cluster) -> anyhow::Result<()> {
     let identity =
@@ -80,10 +80,7 @@ async fn backups_follow_the_mark(kubectl: &Kubectl, cluster: &Cluster) -> anyhow
     cluster.advance(200).await?;
     let after = files(kubectl, NAME).await?;
     let added: Vec<&str> = after.lines().filter(|file| !before.contains(file)).collect();
-    ensure!(
-        !added.is_empty() && added.iter().all(|file| file.contains("/archive/")),
-        "not only WAL: {added:?}"
-    );
+    ensure!(added.is_empty(), "it writes to a foreign prefix: {added:?}");
 
     in_marks(kubectl, NAME, "rm -r ./*").await?;
     let record = ended(cluster, &record).await?;
