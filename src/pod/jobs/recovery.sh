@@ -50,9 +50,11 @@ ask_for_room() {
     line "needs-bytes=$1"
 }
 
+# $size is that of the backup, once `look` has found it.
 report_full() {
     if [ -n "${MAY_GROW:-}" ]; then
-        ask_for_room $(($(stat -f -c '%b * %S' /data) * 3 / 2))
+        room=$(($(stat -f -c '%b * %S' /data)))
+        ask_for_room $(((room > ${size:-0} ? room : ${size:-0}) * 3 / 2))
     else
         line 'the volume is full. Ask for more storage, or raise growUpTo'
     fi
