@@ -10,9 +10,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::{Api, ApiResource, Patch};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{
-    self, ImportFrom, ImportStatus, ImportStep, MultiShard, MultiShardStatus, RECOVERED, Truth,
-};
+use multigres_crds::v1alpha1::{ImportFrom, ImportStatus, ImportStep, MultiShard, Truth};
 use multigres_planner::import::{self, Found, Next, Stage, Task};
 use multigres_planner::shard::ShardState;
 use serde_json::json;
@@ -20,7 +18,7 @@ use serde_json::json;
 pub use self::deletion::{guard_slot, release_source};
 use self::report::{Obstacle, Progress};
 pub use self::report::{condition, trouble};
-use super::restore::job_message;
+use super::restore::{job_message, recovery};
 use super::{Context, backups};
 use crate::apply::patch_params;
 use crate::build::import::Import;
@@ -50,11 +48,6 @@ pub fn importer(source: &MultiShard, cx: &Context) -> Option<String> {
             && other.spec.import_from.as_deref().is_some_and(|from| is_source(source, other, from))
     };
     cx.stores.shards.find(follows).map(|other| other.name_any())
-}
-
-/// True if a shard has its data from its own backups.
-fn has_come_back(status: &MultiShardStatus) -> bool {
-    v1alpha1::condition(&status.conditions, RECOVERED).is_some_and(|it| it.status == Truth::True.as_str())
 }
 
 fn is_source(source: &MultiShard, of: &MultiShard, from: &ImportFrom) -> bool {
@@ -172,7 +165,7 @@ impl<'a> Importer<'a> {
         let earlier = copied.filter(|copied| shard.creation_timestamp().is_some_and(|made| *copied < made.0));
         let is_of_other = from.is_some_and(|from| match &found.record {
             Some(record) => copied == earlier && !record.fulfills(from),
-            None => shard.status.as_ref().is_some_and(has_come_back),
+            None => recovery::condition(shard).is_some_and(|it| it.status == Truth::True.as_str()),
         });
         let progress = match import::next(from, &found, is_backed_up) {
             // A check must see the image that the spec asks for.

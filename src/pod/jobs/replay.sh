@@ -23,17 +23,13 @@ find_end() {
     read -r timeline at _ <<END
 $(tail -n 1 "$history")
 END
-    last=$(segment_at "$timeline" $((0x${at%/*} << 8 | 0x${at#*/} >> 24)))
+    last=$(after_end 0)
 }
 
-# Prints the name of the segment with timeline $1 and number $2.
-segment_at() {
-    printf '%08X%08X%08X' "$1" $(($2 >> 8)) $(($2 & 255))
-}
-
-# Prints the name of the segment that follows $last by $1.
-after_last() {
-    segment_at "$timeline" $(((0x${at%/*} << 8 | 0x${at#*/} >> 24) + $1))
+# Prints the name of the segment that follows that of $at by $1.
+after_end() {
+    set -- $(((0x${at%/*} << 8 | 0x${at#*/} >> 24) + $1))
+    printf '%08X%08X%08X' "$timeline" $(($1 >> 8)) $(($1 & 255))
 }
 
 # Prints why WAL was not replayed, from the log $1. PostgreSQL treats WAL that it cannot fetch or read as the end of the WAL.
@@ -52,9 +48,9 @@ unread() {
 # eight at once, and they arrive in any order.
 is_in_last_batch() {
     read -r backed_up <"$STATE/backed-up" && expr "$backed_up" \<= "$last" >/dev/null &&
-        expr "$newest" \<= "$(after_last 8)" >/dev/null && ! is_full || return 1
+        expr "$newest" \<= "$(after_end 8)" >/dev/null && ! is_full || return 1
     for further in 0 1; do
-        pgbackrest --log-level-console=off archive-get "$(after_last "$further")" "$STATE/probe" || return $(($? != 1))
+        pgbackrest --log-level-console=off archive-get "$(after_end "$further")" "$STATE/probe" || return $(($? != 1))
     done
     return 1
 }
