@@ -59,6 +59,8 @@ pub fn batch() -> String {
 }
 
 /// Like [`ACCESS`], but the schemas, tables and sequences that exist are only noted.
+///
+/// The Jobs of released revisions contain the text of [`ACCESS`], so that text cannot get a switch of its own.
 pub(crate) fn access() -> String {
     let groups = ACCESS.replace("where nspname", "where false and nspname");
     format!("{groups}{}", block(&format!("begin\n{}end", note_existing("without_rights"))))
