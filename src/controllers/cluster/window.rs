@@ -69,14 +69,7 @@ pub fn decide(
     if may_wait(cluster, policy) && (window.is_some() || cluster.rehearses()) {
         let running = running(children);
         let mut held = meanwhile(cluster, &running, children);
-        let mut untried = None;
-        for shard in &mut held.shards {
-            let wanted = children.shards.iter().find(|wanted| wanted.metadata.name == shard.metadata.name);
-            shard.spec.pods.rehearsals =
-                wanted.map(|wanted| cluster.rehearsals(&running.shards, wanted)).unwrap_or_default();
-            let first = shard.spec.pods.rehearsals.iter().find(|rehearsal| awaits(shard, rehearsal));
-            untried = untried.or(first.map(|rehearsal| rehearsal.image.clone()));
-        }
+        let untried = request_rehearsals(cluster, &running, children, &mut held, awaits);
         let calculator = ImpactCalculator { environment: environment.clone() };
         let mut waiting = Vec::new();
         if window.is_some() || untried.is_some() {
@@ -95,6 +88,24 @@ pub fn decide(
     }
     let (started_generation, start_at) = (cluster.metadata.generation, policy.start_at.clone());
     Some(ChangesStatus { started_generation, start_at, ..ChangesStatus::default() })
+}
+
+/// Gives the held shards the rehearsals that their wanted specs need. Returns the first image that has not passed.
+fn request_rehearsals(
+    cluster: &MultigresCluster,
+    running: &Children,
+    wanted: &Children,
+    held: &mut Children,
+    awaits: impl Fn(&MultiShard, &Rehearsal) -> bool,
+) -> Option<String> {
+    for shard in &mut held.shards {
+        let wanted = wanted.shards.iter().find(|wanted| wanted.metadata.name == shard.metadata.name);
+        shard.spec.pods.rehearsals =
+            wanted.map(|wanted| cluster.rehearsals(&running.shards, wanted)).unwrap_or_default();
+    }
+    let untried =
+        held.shards.iter().find_map(|shard| shard.spec.pods.rehearsals.iter().find(|one| awaits(shard, one)));
+    untried.map(|rehearsal| rehearsal.image.clone())
 }
 
 /// Time until the window for which changes wait.
