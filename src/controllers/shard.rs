@@ -60,9 +60,7 @@ impl Child for MultiShard {
         }
         let done = upkeep::of_database(self, cx, pass, &seen, &plan.decision, (restore, import)).await;
         let readings = readings::follow(self, cx, &mut seen, &mut plan.decision, &done).await;
-        let rehearsals = Box::pin(restore::rehearsal::advance(self, cx)).await;
-        let (found, report) = status::report(self, seen, plan, done, readings);
-        (found.map(|found| MultiShardStatus { rehearsals, ..found }), report)
+        status::report(self, seen, plan, done, readings)
     }
 
     fn status_from(&self, survey: &Survey, findings: Self::Findings, parts: StatusParts) -> Self::Status {

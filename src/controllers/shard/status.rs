@@ -28,7 +28,18 @@ pub fn report(
     shard: &MultiShard,
     Seen { state, pods, slots, nodes, server, rewritten: containers, .. }: Seen,
     Plan { decision, hold, .. }: Plan,
-    Done { restore, import, logins, extensions, initialized, backups, growth, lost_volumes, first_standbys }: Done,
+    Done {
+        restore,
+        import,
+        logins,
+        extensions,
+        initialized,
+        backups,
+        growth,
+        lost_volumes,
+        first_standbys,
+        rehearsals,
+    }: Done,
     readings: Readings,
 ) -> (Option<MultiShardStatus>, Report) {
     let Readings { inspected, volumes, copies, .. } = readings;
@@ -125,6 +136,7 @@ pub fn report(
         volumes,
         grown_volumes: growth.reached,
         first_standbys,
+        rehearsals,
         logical_slots: logical_slots.unwrap_or(before.logical_slots),
         following_slots: following_slots.unwrap_or(before.following_slots),
         ..before

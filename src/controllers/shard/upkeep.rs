@@ -1,6 +1,6 @@
 //! The work on the database that follows the action of each pass, in its order. It disrupts no instance.
 
-use multigres_crds::v1alpha1::{FirstStandbys, ImportStatus, MultiShard, Truth};
+use multigres_crds::v1alpha1::{FirstStandbys, ImportStatus, MultiShard, RehearsalStatus, Truth};
 use multigres_planner::shard::{Decision, ShardState};
 
 use super::backups::{self, BackupReport};
@@ -8,7 +8,7 @@ use super::clients::{gateway_connections, reserve};
 use super::instances::{act, first_standbys};
 use super::logins::{self, LoginReport, extensions};
 use super::observe::Seen;
-use super::restore::RestoreReport;
+use super::restore::{RestoreReport, rehearsal};
 use super::volumes::growth::{self, Growth};
 use super::{Context, import};
 use crate::build::Manifest;
@@ -31,9 +31,10 @@ pub struct Done {
     /// The problem while volumes are lost with their nodes.
     pub lost_volumes: Option<Trouble>,
     pub first_standbys: Option<FirstStandbys>,
+    pub rehearsals: Vec<RehearsalStatus>,
 }
 
-/// The upkeep of volumes, connections, registrations, extensions, logins and backups.
+/// The upkeep of volumes, connections, registrations, extensions, logins, backups and rehearsals.
 pub async fn of_database(
     shard: &MultiShard,
     cx: &Context,
@@ -64,7 +65,19 @@ pub async fn of_database(
     let of_backups = backups::lost_volume::replace(shard, cx, state).await;
     let lost_volumes = lost_volumes::together(nodes.troubles(shard, state).into_iter().chain(of_backups));
     let first_standbys = Box::pin(first_standbys::advance(shard, cx, pass, seen)).await;
-    Done { restore, import, logins, extensions, initialized, backups, growth, lost_volumes, first_standbys }
+    let rehearsals = Box::pin(rehearsal::advance(shard, cx)).await;
+    Done {
+        restore,
+        import,
+        logins,
+        extensions,
+        initialized,
+        backups,
+        growth,
+        lost_volumes,
+        first_standbys,
+        rehearsals,
+    }
 }
 
 /// True if the shard ever had data, whatever is observed later. False only if no instance has ever run and no volume
