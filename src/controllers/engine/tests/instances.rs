@@ -1,172 +1,25 @@
 //! Tests of an engine with three simulated instances: their elections, their rewinds and their password.
 
-use std::net::SocketAddr;
+mod fake;
 
-use async_trait::async_trait;
 use multigres_crds::revision::{REVISION_6, REVISION_7, REVISION_8};
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, Truth};
 use multigres_crds::{labels, resolve};
 use multigres_planner::logins::is_verifier_of;
-use multigres_planner::roles::{Failure, Vacancy};
 use parking_lot::Mutex;
 use postgres_protocol::password::scram_sha_256;
 use serde_json::json;
-use tokio::sync::Notify;
 use tokio::time::sleep;
 
+use self::fake::{Instances, State};
 use super::super::*;
 use super::repairs::create_instances;
 use super::server::{PROTECTED, Server};
 use super::{cluster, dependencies, run_engine};
-use crate::topology::{
-    Access, Commit, Consensus, DirectClients, ElectionOrder, Error, Finding, Health, Mode, PoolerId, Poolers,
-    Role, Roles, Sql,
-};
+use crate::topology::{Commit, Finding, Health};
 
 /// Time for several passes.
 const SETTLING: Duration = Duration::from_secs(40);
-
-#[derive(Clone)]
-struct Instances {
-    state: Arc<Mutex<State>>,
-    /// Ends the probe of the primary.
-    unreachable: Arc<Notify>,
-}
-
-#[derive(Default)]
-struct State {
-    roles: Roles,
-    passes: usize,
-    elections: usize,
-    /// Number of elections that fail before one succeeds.
-    failures: usize,
-    /// The notice of a rewind on the volume of the last instance.
-    notice: &'static str,
-    /// The verifier of the superuser's password.
-    verifier: String,
-    /// The result of each inspection.
-    finding: Option<Finding>,
-    /// The kind of commit that never ends.
-    hanging: Option<Commit>,
-}
-
-impl State {
-    fn promote(&mut self, primary: &str, term: i64) {
-        let roles = &mut self.roles;
-        for (pod, member) in &mut roles.members {
-            member.role = Some(if pod == primary { Role::Primary } else { Role::Standby });
-        }
-        (roles.primary, roles.term) = (Some(primary.to_owned()), Some(term));
-        (roles.serving_writes, roles.vacancy) = (Truth::True, None);
-    }
-
-    /// Lets the first instance fail as the primary.
-    fn vacate(&mut self, is_confirmed: bool) {
-        let roles = &mut self.roles;
-        let mut voters: Vec<String> = roles.members.keys().cloned().collect();
-        let (primary, failure) = (voters.remove(0), Failure::Unreachable);
-        roles.members.get_mut(&primary).unwrap().role = None;
-        (roles.primary, roles.term, roles.serving_writes) = (None, None, Truth::Unknown);
-        roles.vacancy = Some(Vacancy { primary, term: 1, failure, is_confirmed, voters, has_rival: false });
-    }
-}
-
-#[async_trait]
-impl Poolers for Instances {
-    async fn roles(&self, _: &Access, _: &MultiShardSpec) -> Roles {
-        let mut state = self.state.lock();
-        state.passes += 1;
-        state.roles.clone()
-    }
-
-    async fn roles_without(&self, global: &Access, shard: &MultiShardSpec, lost: Option<&str>) -> Roles {
-        let mut seen = State { roles: self.roles(global, shard).await, ..State::default() };
-        if lost.is_some() && seen.roles.primary.as_deref() == lost {
-            seen.vacate(true);
-        }
-        seen.roles
-    }
-}
-
-#[async_trait]
-impl Consensus for Instances {
-    async fn elect(
-        &self,
-        _: &Access,
-        _: &MultiShardSpec,
-        order: &ElectionOrder,
-        _: &dyn DirectClients,
-    ) -> Result<Option<String>, String> {
-        // Passes run in the meantime, and must not begin another election.
-        sleep(Duration::from_secs(5)).await;
-        let mut state = self.state.lock();
-        state.elections += 1;
-        if state.elections <= state.failures {
-            return Err("too few have voted".to_owned());
-        }
-        state.promote(&order.to, 2);
-        Ok(Some(order.to.clone()))
-    }
-
-    async fn until_unreachable(&self, _: SocketAddr) {
-        self.unreachable.notified().await;
-    }
-}
-
-#[async_trait]
-impl Sql for Instances {
-    async fn execute(
-        &self,
-        _: &Access,
-        _: &MultiShardSpec,
-        statements: String,
-    ) -> Result<Option<String>, Error> {
-        let mut state = self.state.lock();
-        if let Some((_, rest)) = statements.split_once("alter role \"postgres\" password '") {
-            rest.split('\'').next().unwrap().clone_into(&mut state.verifier);
-        }
-        let is_read = statements.starts_with("select rolpassword");
-        Ok(Some(if is_read { state.verifier.clone() } else { "[]".to_owned() }))
-    }
-
-    async fn query(
-        &self,
-        _: &Access,
-        pooler: &PoolerId,
-        statements: String,
-    ) -> Result<Option<String>, Error> {
-        let (mut state, is_last) = (self.state.lock(), pooler.name.ends_with("-2"));
-        if is_last && statements.ends_with("to '/data/rewound/notice'") {
-            state.notice = "";
-        }
-        let discarded = if is_last { state.notice } else { "" };
-        Ok(Some(json!({"discarded": discarded, "has_role": true, "uses_role": true}).to_string()))
-    }
-
-    async fn inspect(&self, _: &Access, _: &MultiShardSpec, _: &PoolerId) -> Option<Finding> {
-        self.state.lock().finding.clone()
-    }
-
-    async fn test_commit(
-        &self,
-        _: &Access,
-        _: &MultiShardSpec,
-        _: &PoolerId,
-        commit: Commit,
-    ) -> Result<(), Option<String>> {
-        while self.state.lock().hanging == Some(commit) {
-            sleep(Duration::from_secs(1)).await;
-        }
-        Ok(())
-    }
-}
-
-impl From<Instances> for Topology {
-    fn from(fake: Instances) -> Self {
-        let fake = Arc::new(fake);
-        Self { poolers: fake.clone(), consensus: fake.clone(), sql: fake, ..Self::new(Mode::Simulated) }
-    }
-}
 
 /// Creates a healthy shard with the password `old`.
 fn create_shard(revision: i32) -> (Server, Instances, MultiShardSpec) {
