@@ -38,7 +38,7 @@ pub struct VolumeClaimTemplate {
 pub struct VolumeUse {
     /// Size of its file system.
     pub size_bytes: i64,
-    /// The part that is used.
+    /// Percentage of its file system that is used.
     pub used_percent: i64,
     /// What retains WAL, if that fills at least 5% of the volume: `the archive`, or `slot NAME`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -3078,7 +3078,7 @@ spec:
                       format: int64
                       type: integer
                     usedPercent:
-                      description: The part that is used.
+                      description: Percentage of its file system that is used.
                       format: int64
                       type: integer
                   required:
