@@ -67,13 +67,15 @@ impl Memory {
 }
 
 /// A check in which the roles in PostgreSQL matched the spec.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 struct CheckedLogins {
     /// Digest of the spec, passwords and connection Secrets of the roles.
     digest: u64,
     /// Digest of the versions of their Secrets, if it is known.
     secrets: Option<u64>,
     asked: Moment,
+    /// The roles that can log in. Each pass reports them, because a write of the status can fail.
+    names: Vec<String>,
 }
 
 /// Content of a Secret.
@@ -82,7 +84,7 @@ type SecretData = BTreeMap<String, ByteString>;
 /// Names of the roles that can log in, and the problems with others.
 #[derive(Debug, Default)]
 pub struct LoginReport {
-    /// Names of the roles. None if PostgreSQL was not asked.
+    /// Names of the roles. None if they are unknown.
     pub roles: Option<Vec<String>>,
     /// Problems that occurred.
     pub troubles: Vec<Trouble>,
@@ -119,12 +121,12 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     }
     revert_manual_change(shard, cx).await;
     let remember = |checked| cx.memory.with(shard, |known| known.logins.roles = checked);
-    let checked = cx.memory.with(shard, |known| known.logins.roles);
+    let checked = cx.memory.with(shard, |known| known.logins.roles.clone());
     let checked = checked.filter(|checked| cx.clock.moment().since(checked.asked) < CHECK_INTERVAL);
     let authority = certificates::authority(shard, cx);
     let state = secrets::secrets_digest(shard, cx, authority.as_deref(), &secrets_of(shard));
-    if state.is_some() && checked.is_some_and(|checked| checked.secrets == state) {
-        return LoginReport::default();
+    if let Some(checked) = checked.as_ref().filter(|checked| state.is_some() && checked.secrets == state) {
+        return LoginReport { roles: Some(checked.names.clone()), troubles: Vec::new() };
     }
     let (mut wanted, mut connections, mut troubles) = (Vec::new(), Vec::new(), Vec::new());
     let (declared, groups): (Vec<&DatabaseRole>, Vec<_>) =
@@ -145,8 +147,9 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     let protection = protection(&shard.spec);
     let digest = digest(shard, record, &wanted, &connections, &protection, authority.as_deref());
     if let Some(checked) = checked.filter(|checked| checked.digest == digest) {
+        let roles = Some(checked.names.clone());
         remember(Some(CheckedLogins { secrets: state.filter(|_| troubles.is_empty()), ..checked }));
-        return LoginReport { roles: None, troubles };
+        return LoginReport { roles, troubles };
     }
     // The spec may return to the one that was right before the next check confirms this change.
     remember(None);
@@ -186,7 +189,8 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     }
     let mut names = able_to_log_in(&wanted, before);
     if is_right && unfinished.is_none() {
-        remember(Some(CheckedLogins { digest, secrets: None, asked: cx.clock.moment() }));
+        let names = names.iter().cloned().collect();
+        remember(Some(CheckedLogins { digest, secrets: None, asked: cx.clock.moment(), names }));
     }
     troubles.extend(unfinished);
     if !is_right {

@@ -11,6 +11,7 @@ use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, Truth};
 use multigres_planner::logins::{ROLES, backlog, is_verifier_of};
 use multigres_planner::password::StoredPassword;
 use serde_json::{Value, json};
+use tokio::time::sleep;
 
 use super::server::Server;
 use super::{dependencies, eventually, run_engine};
@@ -190,6 +191,26 @@ async fn a_change_of_a_role_that_is_taken_back_at_once_is_reverted() {
         apply(&server, &["default"]);
         // The regular check, after ten minutes, would also revert it.
         timeout(Duration::from_mins(2), eventually("it has none", || is(LIMIT, "-1"))).await.unwrap();
+    };
+    run_engine(engine, steps).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_roles_in_the_status_are_corrected_after_a_lost_write() {
+    let (server, primaries) = (Server::default(), Primaries::default());
+    let name = apply(&server, &["default"]).remove(0).spec.names().name();
+    let engine = Engine::new(&Scope::All, dependencies(server.client(), primaries));
+    let stored = || server.get("multishards", NAMESPACE, &name).unwrap();
+    let steps = async {
+        for outdated in [json!([ROLE, "removed"]), json!([])] {
+            sleep(Duration::from_secs(30)).await;
+            let mut shard = stored();
+            assert_eq!(shard["status"]["roles"], json!([ROLE]));
+            shard["status"]["roles"] = outdated;
+            server.create("multishards", shard);
+        }
+        sleep(Duration::from_secs(30)).await;
+        assert_eq!(stored()["status"]["roles"], json!([ROLE]));
     };
     run_engine(engine, steps).await;
 }
