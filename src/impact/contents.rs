@@ -1,6 +1,6 @@
 //! Announces changes within a database, which no pod template shows.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use multigres_crds::resolve::Children;
 use multigres_crds::v1alpha1::{DatabaseRole, MultiShard, MultiShardSpec, RoleAccess};
@@ -12,7 +12,7 @@ use super::{Consequence, Disruption};
 /// The consequence of a cutover.
 pub const CUTOVER: &str = "cutover: its source becomes read-only, and the sessions there end";
 
-/// Lists the consequences of imports, further databases, extensions and the retention of backups.
+/// Lists the consequences of imports, roles, further databases, extensions and the retention of backups.
 pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
     let leads = |shard: &&MultiShard| shard.spec.leads_database();
     let before: Vec<&MultiShard> = before.shards.iter().filter(leads).collect();
@@ -60,7 +60,7 @@ pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
         for text in shared_objects(old, new) {
             tell(Disruption::Revoked, text);
         }
-        for text in new_attributes(old, new) {
+        for text in added_roles(old, new).into_iter().chain(new_attributes(old, new)) {
             tell(Disruption::Extended, text);
         }
         for (kind, text) in further_databases(old, new).into_iter().chain(extensions(old, new)) {
@@ -97,6 +97,14 @@ fn shared_objects(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
         })
     };
     databases.filter_map(line).collect()
+}
+
+/// The roles that enter the spec.
+fn added_roles(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
+    let names = new.all_roles().map(|role| role.name.as_str());
+    let names: BTreeSet<&str> = names.filter(|name| old.all_roles().all(|was| was.name != *name)).collect();
+    (!names.is_empty())
+        .then(|| format!("roles are added: {}", shorten(&Vec::from_iter(names).join(", "), 50)))
 }
 
 /// The attributes and memberships that roles gain.

@@ -15,6 +15,7 @@ use kube::Resource;
 use multigres_crds::v1alpha1::MultigresCluster;
 
 use self::short::Wording;
+pub use self::short::without_derived_names;
 use crate::document::path::{PathSet, in_document_order};
 use crate::document::{self, Document, SchemaViolations};
 use crate::engine::findings::{Findings, Fingerprint, Located};

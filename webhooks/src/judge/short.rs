@@ -72,12 +72,16 @@ impl Wording {
             }
             wording.databases.push(path);
         }
+        wording.add_components(&cells);
+        wording
+    }
+
+    fn add_components(&mut self, cells: &BTreeSet<&str>) {
         if cells.iter().eq([&CELL]) {
             for program in ["multigateway", "multiorch"] {
-                wording.add(format!("{program} {CELL}"), program);
+                self.add(format!("{program} {CELL}"), program);
             }
         }
-        wording
     }
 
     fn add(&mut self, lacking: impl Into<String>, instead: impl Into<String>) {
@@ -170,6 +174,20 @@ impl Wording {
             said.insert(message.clone())
         });
     }
+}
+
+/// Removes the derived names from the lines of a plan, if the cluster was created in the short form. This is for callers that have
+/// only the typed cluster, in which the pools are already written out.
+pub fn without_derived_names(cluster: &MultigresCluster, lines: Vec<String>) -> Vec<String> {
+    let databases = cluster.spec.databases.as_ref().filter(|it| it.only_needed_components == Some(true));
+    let Some(databases) = databases else { return lines };
+    let cells = cluster.spec.cells.templates.iter().map(|cell| cell.name.as_str()).collect();
+    let mut wording = Wording::default();
+    for database in &databases.templates {
+        wording.add_names(&database.name, &cells);
+    }
+    wording.add_components(&cells);
+    lines.iter().map(|line| wording.text(line)).collect()
 }
 
 fn has(json: Json<'_>, path: &[&str]) -> bool {
