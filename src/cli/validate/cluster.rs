@@ -8,7 +8,7 @@ use multigres_webhooks::knowledge::lookup::{Known, Lookup};
 use multigres_webhooks::report::{Cause, Report, Warning};
 use multigres_webhooks::rules::is_too_large;
 use multigres_webhooks::{defaulting, document, judge};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::build::Environment;
 use crate::clock::time_of_day;
@@ -56,6 +56,7 @@ fn with_doubts(strict: Report, new: &Value, old: &Value, stored: &Value) -> Resu
     let mut hopeful = stored.clone();
     if let Some(spec) = hopeful.get_mut("spec") {
         adopt(spec, &old["spec"], &new["spec"]);
+        adopt_images(spec, &old["spec"]["databases"], &new["spec"]["databases"]);
     }
     let mut report = judged(new, Some(&hopeful))?;
     for error in strict.errors {
@@ -87,6 +88,20 @@ fn adopt(stored: &mut Value, old: &Value, new: &Value) {
         }
         _ if old.is_null() && !new.is_null() => stored.clone_from(new),
         _ => {}
+    }
+}
+
+/// Gives each stored database the images that the new manifest writes for it, if it only has the shared defaults.
+fn adopt_images(stored: &mut Value, old: &Value, new: &Value) {
+    let templates = stored.pointer_mut("/databases/templates").and_then(Value::as_array_mut);
+    for database in templates.into_iter().flatten() {
+        let written =
+            new["templates"].as_array().and_then(|all| all.iter().find(|it| it["name"] == database["name"]));
+        for (name, image) in written.and_then(|it| it["spec"]["images"].as_object()).into_iter().flatten() {
+            if old["images"][name].is_null() && database["spec"]["images"][name].is_null() {
+                json_patch::merge(database, &json!({"spec": {"images": {name: image}}}));
+            }
+        }
     }
 }
 

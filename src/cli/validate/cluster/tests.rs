@@ -41,6 +41,7 @@ fn each_usual_need_is_one_edit_with_its_plan() {
         (json!({"podLabels": {"team": "a"}}), restart("podLabels")),
         (json!({"placement": {"tolerations": [{"operator": "Exists"}]}}), restart("placement")),
         (json!({"instances": 5}), "app: 3 → 5 instances".to_owned()),
+        (json!({"roles": [{"name": "web", "access": "owner"}]}), "roles are added: web".to_owned()),
         (json!({"readReplicas": 2}), "read replicas of app added: 2 pods, 2 volumes".to_owned()),
         (
             json!({"growUpTo": "300Gi"}),
@@ -149,6 +150,16 @@ fn a_value_that_is_only_assumed_refuses_nothing() {
     let (errors, warnings) = said(&sized("150Gi"), Some(&with(&json!({"storage": "100Gi"}))));
     assert!(errors.is_empty() && warnings.contains("only assumes"), "{errors:?} {warnings}");
     assert_eq!(said(&sized("150Gi"), Some(&sized("267Gi"))).0.len(), 1);
+
+    let image = |tag: &str| json!({"images": {"postgres": format!("postgres:{tag}")}});
+    let shared = |tag: &str| manifest(&json!({}), &json!({"databases": image(tag)}));
+    for new in [with(&image("18.1")), shared("18.1")] {
+        let (errors, warnings) = said(&new, Some(&with(&json!({}))));
+        assert!(errors.is_empty() && warnings.contains("only assumes"), "{errors:?} {warnings}");
+        for old in [with(&image("17.8")), shared("17.8")] {
+            assert_eq!(said(&new, Some(&old)).0.len(), 1, "{old} → {new}");
+        }
+    }
 }
 
 #[test]
