@@ -45,7 +45,8 @@ use usage::Usage;
 const NAMESPACES: usize = 10;
 /// Number of clusters that are created at the same time.
 const AT_ONCE: usize = 16;
-const PATIENCE: Duration = Duration::from_mins(30);
+/// On two cores, the API server needs over half an hour for the Services of 1,000 clusters.
+const PATIENCE: Duration = Duration::from_hours(2);
 /// Time without a request after which the operator is idle. Within this time, the allocator also returns freed
 /// memory.
 const QUIET: Duration = Duration::from_secs(12);
