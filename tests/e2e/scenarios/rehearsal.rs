@@ -1,6 +1,9 @@
 //! New images are tried on a restored backup before an instance gets them.
 
 use anyhow::{Context, ensure};
+use k8s_openapi::api::core::v1::{Pod, PodSpec};
+use kube::ResourceExt;
+use kube::api::{EvictParams, ListParams};
 use testbed::Image;
 
 use super::backups::backed_up;
@@ -8,13 +11,13 @@ use super::restore::{has_words, read};
 use super::rollout::untouched;
 use super::single::{NAMESPACE, manifest};
 use crate::bench::{Bench, delete_namespace};
-use crate::cluster::{Cluster, Seen, create_namespace};
+use crate::cluster::{Cluster, Seen, create_namespace, patiently};
 
 const DATA: &str = "create extension pg_trgm; create table words (word text collate \"en_US.utf8\" primary key); \
                     insert into words select letter || i from unnest('{a,B}'::text[]) letter, generate_series(1, 50) i";
 
 /// A typo, an image without the library of an extension, and one that sorts differently restart nothing. A sound one is
-/// rolled out. The extension and the index are newer than the backup and the archive.
+/// rolled out, although a drain interrupts its rehearsal. The extension and the index are newer than the backup and the archive.
 pub async fn only_a_sound_image_is_rolled_out(bench: &mut Bench) -> anyhow::Result<()> {
     let (node, report) = (&bench.node, &bench.report);
     let lacking =
@@ -58,6 +61,7 @@ pub async fn only_a_sound_image_is_rolled_out(bench: &mut Bench) -> anyhow::Resu
     }
 
     cluster.change(&[(&image, "pgctld:v0.1.0-b")]).await?;
+    evict_rehearsal(&cluster, "pgctld:v0.1.0-b").await?;
     ensure!(untouched(&before, &cluster.ready().await?, true).is_empty(), "the instance has not restarted");
     let found = read(&cluster, "select count(*) from words where similarity(word, word) = 1").await?;
     ensure!(has_words(&found, &[100]), "{found}");
@@ -65,4 +69,22 @@ pub async fn only_a_sound_image_is_rolled_out(bench: &mut Bench) -> anyhow::Resu
     ensure!(events.contains("sha256:"), "no Event has the digest: {events}");
     drop(cluster);
     delete_namespace(node, NAMESPACE).await
+}
+
+/// Evicts the pod that rehearses an image, as a drain does.
+async fn evict_rehearsal(cluster: &Cluster, image: &str) -> anyhow::Result<()> {
+    let pods = cluster.api::<Pod>();
+    let rehearses = |pod: &Pod| {
+        let has_image = |spec: &PodSpec| {
+            spec.containers.iter().any(|it| it.image.as_deref().is_some_and(|it| it.ends_with(image)))
+        };
+        pod.name_any().contains("-rehearsal-")
+            && pod.spec.as_ref().is_some_and(|spec| has_image(spec) && spec.node_name.is_some())
+    };
+    let found = patiently(async || {
+        let all = pods.list(&ListParams::default()).await?;
+        all.into_iter().find(rehearses).context("no pod rehearses")
+    });
+    pods.evict(&found.await?.name_any(), &EvictParams::default()).await?;
+    Ok(())
 }
