@@ -5,7 +5,8 @@
 use std::collections::BTreeSet;
 
 use multigres_crds::defaults::{ALL_KEYS, CELL, TABLE_GROUP};
-use multigres_crds::v1alpha1::{MultigresCluster, PoolType};
+use multigres_crds::resolve::table_groups;
+use multigres_crds::v1alpha1::{DatabaseTemplateSpec, MultigresCluster, PoolType};
 
 use crate::document::Document;
 use crate::document::path::{FieldPath, PathSet};
@@ -183,11 +184,18 @@ pub fn without_derived_names(cluster: &MultigresCluster, lines: Vec<String>) -> 
     let Some(databases) = databases else { return lines };
     let cells = cluster.spec.cells.templates.iter().map(|cell| cell.name.as_str()).collect();
     let mut wording = Wording::default();
-    for database in &databases.templates {
+    for database in databases.templates.iter().filter(|database| may_be_derived(&database.spec)) {
         wording.add_names(&database.name, &cells);
     }
     wording.add_components(&cells);
     lines.iter().map(|line| wording.text(line)).collect()
+}
+
+/// False for pools that only their names tell apart. The short form has one table group, and one pool of voters in each cell.
+fn may_be_derived(database: &DatabaseTemplateSpec) -> bool {
+    let mut cells = BTreeSet::new();
+    let pools = table_groups(database).into_iter().flat_map(|group| group.pools);
+    pools.filter(|pool| pool.type_ != PoolType::ReadOnly).all(|pool| cells.insert(pool.cell))
 }
 
 fn has(json: Json<'_>, path: &[&str]) -> bool {
@@ -225,7 +233,23 @@ fn replace_phrase(text: String, from: &str, to: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+
+    #[test]
+    fn two_pools_of_one_cell_keep_their_names() {
+        let pool = json!({"replicas": 2});
+        let templates = json!([
+            {"name": "short", "spec": {"storage": "1Gi"}},
+            {"name": "long", "spec": {"pools": [{"primary": pool, "replica": pool}]}},
+        ]);
+        let spec = json!({"databases": {"onlyNeededComponents": true, "templates": templates}});
+        let cluster = MultigresCluster::new("c", serde_json::from_value(spec).unwrap());
+        let lines = ["short/0-inf main-primary", "long/0-inf main-primary", "long/0-inf main-replica"];
+        let found = without_derived_names(&cluster, lines.map(String::from).into());
+        assert_eq!(found, ["short", lines[1], lines[2]]);
+    }
 
     #[test]
     fn a_part_of_a_longer_name_stays() {
