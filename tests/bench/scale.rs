@@ -45,8 +45,7 @@ use usage::Usage;
 const NAMESPACES: usize = 10;
 /// Number of clusters that are created at the same time.
 const AT_ONCE: usize = 16;
-/// On two cores, the API server needs over half an hour for the Services of 1,000 clusters.
-const PATIENCE: Duration = Duration::from_hours(2);
+const PATIENCE: Duration = Duration::from_hours(1);
 /// Time without a request after which the operator is idle. Within this time, the allocator also returns freed
 /// memory.
 const QUIET: Duration = Duration::from_secs(12);
@@ -55,6 +54,9 @@ const BRIEFLY: Duration = Duration::from_secs(1);
 const INTERVAL: Duration = Duration::from_millis(200);
 /// Time for which writes are counted after everything has converged.
 const COUNTED: Duration = Duration::from_mins(1);
+/// Endings of the resources whose reads never stop. Without `--pods`, the operator keeps asking why no pod starts. One
+/// that `--compare` names may also poll Secrets and webhook configurations.
+const POLLED: [&str; 5] = ["deployments", "pods", "events", "secrets", "configurations"];
 /// Number of measured scrapes.
 const SCRAPES: u32 = 100;
 /// Name of the operator in the tables, regardless of the name of its binary.
@@ -419,10 +421,8 @@ async fn until_quiet(installation: &Installation, quiet: Duration) -> anyhow::Re
     loop {
         let marker = audit.marker()?;
         sleep(quiet).await;
-        // An operator that `--compare` names may poll Secrets and webhook configurations.
-        let is_polled = |entry: &AuditEntry| {
-            !entry.is_write() && (entry.resource == "secrets" || entry.resource.ends_with("configurations"))
-        };
+        let is_polled =
+            |entry: &AuditEntry| !entry.is_write() && POLLED.iter().any(|it| entry.resource.ends_with(it));
         let is_active = |entry: &AuditEntry| entry.user == OPERATOR && is_work(entry) && !is_polled(entry);
         if !installation.delays_statuses().await && !audit.since(marker)?.iter().any(is_active) {
             return Ok(());

@@ -19,14 +19,14 @@ use super::{Child, Context, Report};
 use crate::api_error;
 use crate::build::{Manifest, job};
 use crate::cluster_domain;
-use crate::controllers::runtime::intervals::POLL_INTERVAL;
+use crate::controllers::runtime::intervals::obstacle_poll;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
 use crate::status::obstacle::{self, Obstacle};
 
 /// Label that Kubernetes gives the pods of a Job.
 pub const JOB_NAME: &str = "batch.kubernetes.io/job-name";
-/// Time for which any pod may wait. The causes are read at least this often, because no watch reports them.
+/// Time for which any pod may wait. It is also the usual interval of the polls, because no watch reports the causes.
 const USUAL_WAIT: Duration = Duration::from_secs(30);
 
 /// The pods with these labels. None if the API server does not answer.
@@ -52,11 +52,13 @@ pub async fn report_obstacle<K: Child>(child: &K, cx: &Context, built: &[Manifes
     let (uid, memory) = (child.uid_str(), &cx.memory.obstacles);
     let workloads = built.iter().filter_map(|manifest| waiting_workload(cx, manifest));
     let waiting: Vec<Waiting> = workloads.chain(waiting_restore(cx, uid)).collect();
-    if !waiting.is_empty() {
-        report.next_poll = Some(report.next_poll.map_or(USUAL_WAIT, |poll| poll.min(USUAL_WAIT)));
-    }
     let not_ready = condition(child.conditions(), READY).filter(|ready| ready.status == "False");
     let since = not_ready.map(|ready| ready.last_transition_time.0);
+    let interval = obstacle_poll(memory.lock().len(), since.map_or(Duration::ZERO, |since| age(cx, since)));
+    if !waiting.is_empty() {
+        let pause = interval.max(USUAL_WAIT);
+        report.next_poll = Some(report.next_poll.map_or(pause, |poll| poll.min(pause)));
+    }
     let is_explained = report.troubles.iter().any(|trouble| trouble.reason == Reason::VolumeLost);
     let Some(since) = since.filter(|since| !waiting.is_empty() && !is_explained && has_lasted(cx, *since))
     else {
@@ -64,15 +66,19 @@ pub async fn report_obstacle<K: Child>(child: &K, cx: &Context, built: &[Manifes
         return;
     };
     let now = cx.clock.moment();
-    if now.is_due(memory.get(uid).map(|(read, _)| read), POLL_INTERVAL) {
+    if now.is_due(memory.get(uid).map(|(read, _)| read), interval) {
         memory.insert(uid, (now, first_obstacle(cx, &waiting, since).await.map(|obstacle| obstacle.trouble)));
     }
     report.troubles.extend(memory.get(uid).and_then(|(_, trouble)| trouble));
 }
 
 fn has_lasted(cx: &Context, since: Timestamp) -> bool {
-    let now = cx.clock.now().0;
-    now > since && now.duration_since(since).unsigned_abs() >= USUAL_WAIT
+    age(cx, since) >= USUAL_WAIT
+}
+
+/// Zero for a time in the future, which comes from the clock of another machine.
+fn age(cx: &Context, since: Timestamp) -> Duration {
+    cx.clock.now().0.duration_since(since).try_into().unwrap_or_default()
 }
 
 fn waiting_workload(cx: &Context, manifest: &Manifest) -> Option<Waiting> {

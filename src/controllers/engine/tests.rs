@@ -17,6 +17,7 @@ mod instances;
 mod logins;
 mod new_objects;
 mod nodes;
+mod obstacles;
 mod pod_monitors;
 mod repairs;
 mod server;

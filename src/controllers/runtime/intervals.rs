@@ -21,6 +21,15 @@ pub fn fast_poll(without_primary: Duration) -> Duration {
 /// change. It causes no writes.
 pub const RESYNC_INTERVAL: Duration = Duration::from_mins(10);
 
+/// Interval at which the API server is asked why the pods of a child do not start. `waiting` counts all such children.
+///
+/// Together they ask about twice a second, so that an outage does not also overload the API server. But no child pauses for
+/// more than half of the time that it has `waited`, so that the old problems of others do not delay the report of a new one.
+pub fn obstacle_poll(waiting: usize, waited: Duration) -> Duration {
+    let turn = Duration::from_millis(500).saturating_mul(u32::try_from(waiting).unwrap_or(u32::MAX));
+    turn.min(waited / 2).clamp(POLL_INTERVAL, RESYNC_INTERVAL)
+}
+
 /// Time after which objects are looked up if they were created, but their watch has not reported them.
 pub fn cache_poll(uncached: &[ObjectKey]) -> Option<Duration> {
     (!uncached.is_empty()).then_some(CACHE_DELAY)
@@ -35,6 +44,16 @@ pub fn retry(backoff: Duration, next_poll: Option<Duration>) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn many_waiting_children_ask_less_often_unless_their_problem_is_new() {
+        for (waiting, waited, expected) in
+            [(1, 3600, 10), (20, 3600, 10), (200, 3600, 100), (6000, 3600, 600), (6000, 60, 30)]
+        {
+            let interval = obstacle_poll(waiting, Duration::from_secs(waited));
+            assert_eq!(interval.as_secs(), expected, "{waiting} children, {waited} s");
+        }
+    }
 
     #[test]
     fn shards_without_a_primary_are_polled_less_often_after_minutes() {
