@@ -439,7 +439,7 @@ fn digest(manifest: &Manifest) -> u64 {
 
 /// The manifest with its owner reference.
 pub fn with_owner(manifest: &Manifest, owner: &OwnerReference) -> Value {
-    let mut body = manifest.body.clone();
+    let mut body = Value::clone(&manifest.body);
     match manifest.ownership {
         Ownership::Controlled => body["metadata"]["ownerReferences"] = json!([owner.render(true)]),
         Ownership::Dependent => body["metadata"]["ownerReferences"] = json!([owner.render(false)]),

@@ -33,7 +33,8 @@ fn deployment(app: &str) -> Manifest {
         body: json!({
             "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": "d", "namespace": "n" },
             "spec": { "selector": { "matchLabels": { "app": app } } },
-        }),
+        })
+        .into(),
     }
 }
 

@@ -1,5 +1,7 @@
 //! A desired object of any kind.
 
+use std::sync::Arc;
+
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::api::ApiResource;
 use kube::{Resource, ResourceExt};
@@ -20,8 +22,9 @@ pub struct Manifest {
     pub name: String,
     /// Ownership of the object by the child that it was built from.
     pub ownership: Ownership,
-    /// `apiVersion`, `kind`, `metadata` and content. No status, no owner references, no nulls.
-    pub body: Value,
+    /// `apiVersion`, `kind`, `metadata` and content. No status, no owner references, no nulls. Copies share it,
+    /// because each reconciliation copies all manifests and changes few.
+    pub body: Arc<Value>,
 }
 
 /// Ownership of an object by the child that it was built from.
@@ -54,7 +57,7 @@ impl Manifest {
     {
         let resource = ApiResource::erase::<K>(&());
         // Kubernetes objects are plain data with string keys, so serialization cannot fail.
-        let body = serde_json::to_value(object).unwrap_or_default();
+        let body = Arc::new(serde_json::to_value(object).unwrap_or_default());
         Self {
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),
@@ -80,20 +83,20 @@ impl Manifest {
 
     /// Sets the number of replicas of a workload.
     pub fn set_replicas(&mut self, replicas: i32) {
-        self.body["spec"]["replicas"] = replicas.into();
+        self.body_mut()["spec"]["replicas"] = replicas.into();
     }
 
     /// Raises the storage request of a claim, unless it is larger.
     pub fn request_at_least(&mut self, size: &Quantity) {
         if self.storage_request().and_then(quantity::parse) < size.value() {
-            self.body["spec"]["resources"]["requests"]["storage"] = size.0.to_string().into();
+            self.body_mut()["spec"]["resources"]["requests"]["storage"] = size.0.to_string().into();
         }
     }
 
     /// Sets the images of the first containers of the pods.
     pub fn set_images(&mut self, images: &[String]) {
         let containers =
-            self.body.pointer_mut("/spec/template/spec/containers").and_then(Value::as_array_mut);
+            self.body_mut().pointer_mut("/spec/template/spec/containers").and_then(Value::as_array_mut);
         for (container, image) in containers.into_iter().flatten().zip(images) {
             container["image"] = image.as_str().into();
         }
@@ -101,14 +104,23 @@ impl Manifest {
 
     /// Adds an annotation to the pod template, if there is one.
     pub fn annotate_template(&mut self, key: &str, value: &str) {
-        if let Some(metadata) = self.body.pointer_mut("/spec/template/metadata") {
+        if let Some(metadata) = self.body_mut().pointer_mut("/spec/template/metadata") {
             metadata["annotations"][key] = value.into();
         }
     }
 
     /// Sets a key of a ConfigMap.
     pub fn set_file(&mut self, name: &str, text: String) {
-        self.body["data"][name] = text.into();
+        self.body_mut()["data"][name] = text.into();
+    }
+
+    fn body_mut(&mut self) -> &mut Value {
+        Arc::make_mut(&mut self.body)
+    }
+
+    /// The body as a value of its own.
+    pub fn into_body(self) -> Value {
+        Arc::unwrap_or_clone(self.body)
     }
 
     /// Value of an annotation of the pods.
@@ -151,7 +163,7 @@ impl Manifest {
     /// The object as a claim, if it is one.
     pub fn claim(&self) -> Option<PersistentVolumeClaim> {
         (self.resource.kind == "PersistentVolumeClaim")
-            .then(|| serde_json::from_value(self.body.clone()).ok())
+            .then(|| serde_json::from_value(Value::clone(&self.body)).ok())
             .flatten()
     }
 

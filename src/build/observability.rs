@@ -93,5 +93,5 @@ pub fn pod_monitor(cluster: &MultigresCluster) -> Option<Manifest> {
             "podMetricsEndpoints": endpoints,
         },
     });
-    Some(Manifest { resource, namespace, name, ownership: Ownership::Controlled, body })
+    Some(Manifest { resource, namespace, name, ownership: Ownership::Controlled, body: body.into() })
 }

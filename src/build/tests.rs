@@ -40,7 +40,7 @@ fn rendered(cluster: &MultigresCluster) -> Vec<Manifest> {
 /// The objects of one kind.
 fn all<K: DeserializeOwned>(kind: &str, manifests: &[Manifest]) -> Vec<K> {
     let of_kind = manifests.iter().filter(|manifest| manifest.resource.kind == kind);
-    of_kind.map(|manifest| serde_json::from_value(manifest.body.clone()).unwrap()).collect()
+    of_kind.map(|manifest| serde_json::from_value(manifest.clone().into_body()).unwrap()).collect()
 }
 
 fn stateful_sets(manifests: &[Manifest]) -> Vec<StatefulSet> {

@@ -67,7 +67,7 @@ pub fn run(args: &Args) -> Exit {
             object.as_object_mut().and_then(|fields| fields.remove("status"));
             let manifests = manifests(kind, object, &environment)
                 .with_context(|| format!("{}: not a {}", document.file.name, kind.as_str()))?;
-            objects.extend(manifests.into_iter().map(|manifest| manifest.body));
+            objects.extend(manifests.into_iter().map(Manifest::into_body));
         }
     }
     if !found {

@@ -115,12 +115,14 @@ impl Observed {
         let metadata = &object["metadata"];
         let labels = metadata["labels"].as_object().into_iter().flatten();
         let keeps_custom = object["kind"] == "PersistentVolumeClaim" || object["kind"] == "Secret";
-        let labels = labels
-            .filter(|(key, _)| key.starts_with(labels::PREFIX) || (keeps_custom && !labels::is_own(key)));
+        // With their number known, the map gets no spare capacity.
+        let labels: Vec<_> = labels
+            .filter(|(key, _)| key.starts_with(labels::PREFIX) || (keeps_custom && !labels::is_own(key)))
+            .collect();
         Self {
             uid: text(&metadata["uid"]),
             owner: controller(metadata).map(Arc::new),
-            labels: Arc::new(labels.map(|(key, value)| (key.into(), text(value))).collect()),
+            labels: Arc::new(labels.into_iter().map(|(key, value)| (key.into(), text(value))).collect()),
             content: content(object),
             deleting: metadata.get("deletionTimestamp").is_some(),
             workload: workload(object),
@@ -160,10 +162,31 @@ pub fn content(object: &Value) -> u64 {
     hash_metadata(&object["metadata"], &mut hasher);
     for (key, value) in object.as_object().into_iter().flatten() {
         if !["apiVersion", "kind", "metadata", "status"].contains(&key.as_str()) {
-            (key, value.to_string()).hash(&mut hasher);
+            key.hash(&mut hasher);
+            hash_in_order(value, &mut hasher);
         }
     }
     hasher.finish()
+}
+
+/// Hashes a value without printing it, and without sorting its fields as `Value::hash` does.
+fn hash_in_order(value: &Value, hasher: &mut DefaultHasher) {
+    match value {
+        Value::Object(fields) => {
+            (b'{', fields.len()).hash(hasher);
+            for (key, field) in fields {
+                key.hash(hasher);
+                hash_in_order(field, hasher);
+            }
+        }
+        Value::Array(items) => {
+            (b'[', items.len()).hash(hasher);
+            for item in items {
+                hash_in_order(item, hasher);
+            }
+        }
+        plain => plain.hash(hasher),
+    }
 }
 
 /// Hashes the metadata that appliers set, the uid, and the generation, which tells a restored spec from the original.
@@ -197,7 +220,7 @@ fn status_digest(object: &Value) -> u64 {
     let status = object.get("status").filter(|_| ours);
     status.map_or(0, |status| {
         let mut hasher = DefaultHasher::new();
-        status.to_string().hash(&mut hasher);
+        hash_in_order(status, &mut hasher);
         hasher.finish()
     })
 }
@@ -258,6 +281,18 @@ mod tests {
         assert_ne!(original, object(|o| o["metadata"]["generation"] = 3.into()));
         assert_ne!(original, object(|o| o["metadata"]["labels"]["a"] = "c".into()));
         assert_ne!(original, object(|o| o["data"] = json!({ "a": "b" })));
+    }
+
+    #[test]
+    fn specs_with_the_same_leaves_have_different_digests() {
+        let specs = json!([
+            [], {}, null, "", [[]], [[], []], [[[]]], ["a", "b"], ["ab"], [["a"], "b"], {"a": "b"}, 1, "1", 1.5, true,
+            {"a": {"b": 1}, "c": 1}, {"a": {"b": 1, "c": 1}},
+        ]);
+        let specs = specs.as_array().unwrap();
+        let digests: BTreeMap<_, _> =
+            specs.iter().map(|spec| (content(&json!({"spec": spec})), spec)).collect();
+        assert_eq!(digests.len(), specs.len());
     }
 
     #[test]

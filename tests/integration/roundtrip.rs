@@ -146,7 +146,7 @@ impl<'n> Trial<'n> {
         let api: Api<DynamicObject> = Api::namespaced_with(client, &self.namespace.name, &manifest.resource);
         let params = PatchParams { dry_run: true, ..PatchParams::apply(MANAGER).force() };
         let name = format!("{} {}", manifest.resource.kind, manifest.name);
-        let patch = Patch::Apply(&manifest.body);
+        let patch = Patch::Apply(&*manifest.body);
         match with_retries(|| api.patch(&manifest.name, &params, &patch)).await {
             Err(error) => Some(format!("{name} is refused: {error}")),
             Ok(stored) => {

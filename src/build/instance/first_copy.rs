@@ -256,7 +256,8 @@ mod tests {
             let mut manifests = shard.build(&Environment::default());
             let pods: Vec<String> = retained.split_whitespace().map(String::from).collect();
             name_retained(&shard, &pods, &mut manifests);
-            let mut maps = manifests.into_iter().filter_map(|found| from_value::<ConfigMap>(found.body).ok());
+            let mut maps =
+                manifests.into_iter().filter_map(|found| from_value::<ConfigMap>(found.into_body()).ok());
             let script = maps.find_map(|map| map.data?.remove(FILE)).unwrap();
             let (volume, output) = run_script(&script, files, backups, "", "");
             assert_eq!(output.status.success(), starts, "{retained} {files}: {output:?}");

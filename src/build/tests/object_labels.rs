@@ -38,7 +38,8 @@ fn labels_reach_each_object_and_pod_but_no_selector_or_claim_template() {
             json!({"cost": "7", "app.kubernetes.io/managed-by": "Helm", "multigres.com/pool": "other"});
         let [before, after] = [json!({}), labels].map(|labels| objects(&with_labels(sample, labels)));
         assert_eq!(before.len(), after.len());
-        for (Manifest { mut body, resource, .. }, labeled) in before.into_iter().zip(after) {
+        for (plain, labeled) in before.into_iter().zip(after) {
+            let (resource, mut body) = (plain.resource.clone(), plain.into_body());
             for pointer in ["/metadata/labels", "/spec/template/metadata/labels"] {
                 if let Some(labels) = body.pointer_mut(pointer) {
                     labels["cost"] = json!("7");
@@ -47,7 +48,7 @@ fn labels_reach_each_object_and_pod_but_no_selector_or_claim_template() {
             if resource.group == multigres_crds::GROUP {
                 body["spec"]["pods"]["objectLabels"] = json!({"cost": "7"});
             }
-            assert_eq!(labeled.body, body);
+            assert_eq!(*labeled.body, body);
             kinds.insert(resource.kind);
         }
     }

@@ -413,7 +413,7 @@ fn the_disruption_budget_allows_one_missing_instance() {
     let shard: MultiShard = all("MultiShard", &manifests).remove(0);
     for (instances, minimum) in [(6, 5), (2, 1), (1, 0), (0, 0)] {
         let manifest = disruption_budget(&shard, instances);
-        let budget: PodDisruptionBudget = serde_json::from_value(manifest.body.clone()).unwrap();
+        let budget: PodDisruptionBudget = serde_json::from_value(manifest.clone().into_body()).unwrap();
         assert_eq!(budget.spec.unwrap().min_available, Some(IntOrString::Int(minimum)));
     }
     assert!(manifests.contains(&disruption_budget(&shard, 6)));

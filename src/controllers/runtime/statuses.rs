@@ -66,8 +66,8 @@ impl Statuses {
         let earliest = self.written.get(uid).map_or(since, |(_, written)| written) + Self::INTERVAL;
         let turn = since + Self::DELAY_PER_STATUS.saturating_mul(count).min(Self::MAX_DELAY);
         let left = earliest.max(turn).saturating_duration_since(now);
-        // Fewer statuses may be delayed by the next attempt.
-        (!left.is_zero()).then(|| left.min(Self::INTERVAL))
+        // Fewer statuses may be delayed by the next attempt. Each attempt costs a whole reconciliation.
+        (!left.is_zero()).then(|| left.min(Self::INTERVAL.max(left / 2)))
     }
 
     /// Records that the stored status is up to date.

@@ -291,7 +291,7 @@ fn digest(
     authority: Option<&str>,
 ) -> u64 {
     let mut hasher = DefaultHasher::new();
-    let form = |role: &str| role_connection(shard, record, role, None, authority).body;
+    let form = |role: &str| role_connection(shard, record, role, None, authority).into_body();
     let forms: Vec<_> = wanted.iter().map(|role| role.name).chain([""]).map(form).collect();
     // These are plain data, so serialization cannot fail.
     serde_json::to_string(&(record, &shard.spec.further_databases, forms, connections, protection))

@@ -21,7 +21,8 @@ pub struct Memory {
     pub facts: PerObject<ShardFacts>,
     /// Running rewinds and handovers. Closed when the operator stops, so that no new one starts.
     pub tasks: TaskTracker,
-    pub(super) shards: PerObject<Remembered>,
+    /// In boxes, because up to half of a large map is empty.
+    pub(super) shards: PerObject<Box<Remembered>>,
     pub(super) backups: Arc<Backups>,
     pub(super) readiness: ReadySince,
 }
@@ -58,6 +59,6 @@ impl Memory {
 
     /// Reads or changes the state about a shard.
     pub(super) fn with<T>(&self, shard: &MultiShard, change: impl FnOnce(&mut Remembered) -> T) -> T {
-        self.shards.update(shard.uid_str(), change)
+        self.shards.update(shard.uid_str(), |known| change(known))
     }
 }

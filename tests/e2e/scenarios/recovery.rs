@@ -379,7 +379,7 @@ fn restoring_pod(shard: &MultiShard, target: Option<Timestamp>) -> anyhow::Resul
         &multigres_operator::build::Environment::default(),
     );
     let job = manifests.into_iter().find(|manifest| manifest.resource.kind == "Job").context("no Job")?;
-    let job: Job = serde_json::from_value(job.body)?;
+    let job: Job = serde_json::from_value(job.into_body())?;
     let mut spec = job.spec.and_then(|spec| spec.template.spec).context("the Job has no pod")?;
     for volume in spec.volumes.iter_mut().flatten().filter(|volume| volume.name == DATA) {
         volume.persistent_volume_claim = None;

@@ -113,7 +113,7 @@ fn each_secret_has_only_its_own_metadata() {
         (role_connection(&shard, record, "wiki", None, None), json!("writers")),
         (role_connection(&shard, record, "git", None, None), Value::Null),
     ] {
-        let metadata = &json!(secret.body)["metadata"];
+        let metadata = &secret.body["metadata"];
         assert_eq!(
             [&metadata["labels"]["team"], &metadata["annotations"]["example.com/copy-to"]],
             [&team; 2]

@@ -23,7 +23,7 @@ pub fn create_certificate(server: &Server) {
     let secrets = peers.renew_apart(&PeerSecrets::default(), true, issued).unwrap();
     for secret in internal_tls::secrets("shop", "shop", &multigres_crds::v1alpha1::StringMap::new(), secrets)
     {
-        server.create("secrets", secret.body);
+        server.create("secrets", secret.into_body());
     }
 }
 

@@ -81,7 +81,7 @@ fn create_shard_without_password(server: &Server) -> MultiShard {
         }}}),
     );
     let record = shard.spec.database_record.as_ref().unwrap();
-    let mut connection = secrets::connection(&shard, record, Some("old"), None).body;
+    let mut connection = secrets::connection(&shard, record, Some("old"), None).into_body();
     connection["metadata"]["managedFields"] = json!([{
         "manager": MANAGER, "operation": "Apply", "fieldsType": "FieldsV1",
         "fieldsV1": {"f:data": {"f:password": {}}},

@@ -12,7 +12,7 @@ use crate::memory::PerObject;
 
 /// Keeps a task in the memory of its shard until it is dropped, also after a panic.
 pub struct Running {
-    shards: PerObject<Remembered>,
+    shards: PerObject<Box<Remembered>>,
     uid: String,
     waker: Waker<MultiShard>,
     shard: ObjectRef<MultiShard>,
@@ -25,7 +25,12 @@ impl Running {
         (!cx.memory.tasks.is_closed()).then(begin)
     }
 
-    fn new(shard: &MultiShard, task: Task, shards: PerObject<Remembered>, waker: Waker<MultiShard>) -> Self {
+    fn new(
+        shard: &MultiShard,
+        task: Task,
+        shards: PerObject<Box<Remembered>>,
+        waker: Waker<MultiShard>,
+    ) -> Self {
         shards.update(shard.uid_str(), |known| known.instances.task = Some(task));
         Self { shards, uid: shard.uid_str().to_owned(), waker, shard: ObjectRef::from_obj(shard) }
     }
