@@ -1,9 +1,9 @@
 //! New images are tried on a restored backup before an instance gets them.
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use k8s_openapi::api::core::v1::{Pod, PodSpec};
 use kube::ResourceExt;
-use kube::api::{EvictParams, ListParams};
+use kube::api::{DeleteParams, EvictParams, ListParams, LogParams};
 use testbed::Image;
 
 use super::backups::backed_up;
@@ -15,9 +15,13 @@ use crate::cluster::{Cluster, Seen, create_namespace, patiently};
 
 const DATA: &str = "create extension pg_trgm; create table words (word text collate \"en_US.utf8\" primary key); \
                     insert into words select letter || i from unnest('{a,B}'::text[]) letter, generate_series(1, 50) i";
+/// Delays the check of the data, which installs an extension. Only a Job runs without an archive.
+const SLOW_CHECK: &str = "create function delay() returns event_trigger language plpgsql as \
+                          $$ begin perform pg_sleep(10) where current_setting('archive_mode') = 'off'; end $$; \
+                          create event trigger delay on ddl_command_end when tag in ('CREATE EXTENSION') execute function delay()";
 
 /// A typo, an image without the library of an extension, and one that sorts differently restart nothing. A sound one is
-/// rolled out, although a drain interrupts its rehearsal. The extension and the index are newer than the backup and the archive.
+/// rolled out, although a drain interrupts its checks. The extension and the index are newer than the backup and the archive.
 pub async fn only_a_sound_image_is_rolled_out(bench: &mut Bench) -> anyhow::Result<()> {
     let (node, report) = (&bench.node, &bench.report);
     let lacking =
@@ -60,8 +64,13 @@ pub async fn only_a_sound_image_is_rolled_out(bench: &mut Bench) -> anyhow::Resu
         }
     }
 
+    cluster.local_sql(&pod, SLOW_CHECK).await?;
     cluster.change(&[(&image, "pgctld:v0.1.0-b")]).await?;
-    evict_rehearsal(&cluster, "pgctld:v0.1.0-b").await?;
+    let checking = rehearsing(&cluster, "pgctld:v0.1.0-b", "check the data").await?;
+    // Within the usual grace period, the pod would finish its checks.
+    let delete_options = Some(DeleteParams::default().grace_period(1));
+    cluster.api::<Pod>().evict(&checking, &EvictParams { delete_options, ..EvictParams::default() }).await?;
+    rehearsing(&cluster, "pgctld:v0.1.0-b", "restore the backup: done before").await?;
     ensure!(untouched(&before, &cluster.ready().await?, true).is_empty(), "the instance has not restarted");
     let found = read(&cluster, "select count(*) from words where similarity(word, word) = 1").await?;
     ensure!(has_words(&found, &[100]), "{found}");
@@ -71,20 +80,21 @@ pub async fn only_a_sound_image_is_rolled_out(bench: &mut Bench) -> anyhow::Resu
     delete_namespace(node, NAMESPACE).await
 }
 
-/// Evicts the pod that rehearses an image, as a drain does.
-async fn evict_rehearsal(cluster: &Cluster, image: &str) -> anyhow::Result<()> {
+/// Waits until a pod that rehearses an image has logged some words, and returns its name.
+async fn rehearsing(cluster: &Cluster, image: &str, words: &str) -> anyhow::Result<String> {
     let pods = cluster.api::<Pod>();
-    let rehearses = |pod: &Pod| {
-        let has_image = |spec: &PodSpec| {
-            spec.containers.iter().any(|it| it.image.as_deref().is_some_and(|it| it.ends_with(image)))
-        };
-        pod.name_any().contains("-rehearsal-")
-            && pod.spec.as_ref().is_some_and(|spec| has_image(spec) && spec.node_name.is_some())
+    let has_image = |spec: &PodSpec| {
+        spec.containers.iter().any(|it| it.image.as_deref().is_some_and(|it| it.ends_with(image)))
     };
-    let found = patiently(async || {
-        let all = pods.list(&ListParams::default()).await?;
-        all.into_iter().find(rehearses).context("no pod rehearses")
-    });
-    pods.evict(&found.await?.name_any(), &EvictParams::default()).await?;
-    Ok(())
+    let rehearses =
+        |pod: &Pod| pod.name_any().contains("-rehearsal-") && pod.spec.as_ref().is_some_and(has_image);
+    patiently(async || {
+        for pod in pods.list(&ListParams::default()).await?.into_iter().filter(rehearses) {
+            if pods.logs(&pod.name_any(), &LogParams::default()).await.is_ok_and(|log| log.contains(words)) {
+                return Ok(pod.name_any());
+            }
+        }
+        bail!("no pod of the rehearsal has logged {words:?}")
+    })
+    .await
 }
