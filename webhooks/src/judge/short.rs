@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use multigres_crds::defaults::{ALL_KEYS, CELL, TABLE_GROUP};
 use multigres_crds::resolve::table_groups;
-use multigres_crds::v1alpha1::{DatabaseTemplateSpec, MultigresCluster, PoolType};
+use multigres_crds::v1alpha1::{MultigresCluster, PoolType};
 
 use crate::document::Document;
 use crate::document::path::{FieldPath, PathSet};
@@ -64,7 +64,7 @@ impl Wording {
         for (database, spec) in view.databases.iter().zip(specs()).filter(|(_, spec)| is_short(*spec)) {
             let path = database.path().field("spec").to_string();
             wording.add_paths(database, spec, &path);
-            wording.add_names(&database.template.name, &cells);
+            wording.add_names(&database.template.name, &cells, |_, _| true);
             if database.index == default.unwrap_or_default() {
                 let is_lacking = |path: &&str| !has(new.json(), &path.split('.').collect::<Vec<_>>());
                 for class in CLASSES.into_iter().filter(is_lacking) {
@@ -108,7 +108,8 @@ impl Wording {
         }
     }
 
-    fn add_names(&mut self, database: &str, cells: &BTreeSet<&str>) {
+    /// `is_derived` gets the cell and the name of a pool of voters.
+    fn add_names(&mut self, database: &str, cells: &BTreeSet<&str>, is_derived: impl Fn(&str, &str) -> bool) {
         let shard = format!("{database}/{ALL_KEYS}");
         for cell in cells {
             let place = if cells.len() > 1 { format!("{database} in {cell}") } else { database.to_owned() };
@@ -117,6 +118,9 @@ impl Wording {
             self.add(format!("{database}, {TABLE_GROUP}, {cell}-readOnly"), database);
             for role in ["primary", "replica"] {
                 let pool = format!("{cell}-{role}");
+                if !is_derived(cell, &pool) {
+                    continue;
+                }
                 self.add(format!("{shard} {pool}"), &place);
                 self.add(format!("{database}, {cell} {role}"), database);
                 self.add(format!("{database}, {TABLE_GROUP}, {pool}"), database);
@@ -184,18 +188,16 @@ pub fn without_derived_names(cluster: &MultigresCluster, lines: Vec<String>) -> 
     let Some(databases) = databases else { return lines };
     let cells = cluster.spec.cells.templates.iter().map(|cell| cell.name.as_str()).collect();
     let mut wording = Wording::default();
-    for database in databases.templates.iter().filter(|database| may_be_derived(&database.spec)) {
-        wording.add_names(&database.name, &cells);
+    for database in &databases.templates {
+        let pools = table_groups(&database.spec).into_iter().flat_map(|group| group.pools);
+        let voters: Vec<_> = pools.filter(|pool| pool.type_ != PoolType::ReadOnly).collect();
+        // The short form has one pool of voters in a cell. Beside another one, only its name tells a pool apart.
+        let is_derived =
+            |cell: &str, name: &str| voters.iter().all(|pool| pool.cell != cell || &*pool.name == name);
+        wording.add_names(&database.name, &cells, is_derived);
     }
     wording.add_components(&cells);
     lines.iter().map(|line| wording.text(line)).collect()
-}
-
-/// False for pools that only their names tell apart. The short form has one table group, and one pool of voters in each cell.
-fn may_be_derived(database: &DatabaseTemplateSpec) -> bool {
-    let mut cells = BTreeSet::new();
-    let pools = table_groups(database).into_iter().flat_map(|group| group.pools);
-    pools.filter(|pool| pool.type_ != PoolType::ReadOnly).all(|pool| cells.insert(pool.cell))
 }
 
 fn has(json: Json<'_>, path: &[&str]) -> bool {
@@ -246,9 +248,14 @@ mod tests {
         ]);
         let spec = json!({"databases": {"onlyNeededComponents": true, "templates": templates}});
         let cluster = MultigresCluster::new("c", serde_json::from_value(spec).unwrap());
-        let lines = ["short/0-inf main-primary", "long/0-inf main-primary", "long/0-inf main-replica"];
+        let lines = [
+            "short/0-inf main-primary",
+            "short/0-inf main-replica",
+            "long/0-inf main-primary",
+            "long/0-inf main-replica",
+        ];
         let found = without_derived_names(&cluster, lines.map(String::from).into());
-        assert_eq!(found, ["short", lines[1], lines[2]]);
+        assert_eq!(found, ["short", "short main-replica", "long main-primary", "long main-replica"]);
     }
 
     #[test]
