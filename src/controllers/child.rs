@@ -176,8 +176,8 @@ pub struct Memory {
     /// The moments at which this process first saw the deletions that wait. The deletion timestamp comes from another
     /// clock, which may differ by minutes.
     deletions: PerObject<Moment>,
-    /// The moment at which the obstacles of a child's pods were last read, and the first of them.
-    obstacles: PerObject<(Moment, Option<Trouble>)>,
+    /// The last reading of the obstacles of a child's pods.
+    obstacles: PerObject<pods::Reading>,
     nodes: nodes::NodeWatch,
     lost_volumes: PerObject<lost_volumes::Memory>,
     moves: PerObject<spread::Memory>,

@@ -12,15 +12,15 @@ use kube::core::Selector;
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{READY, StringMap, condition};
-use multigres_planner::Reason;
+use multigres_planner::{Moment, Reason};
 use serde::de::DeserializeOwned;
 
 use super::{Child, Context, Report};
 use crate::api_error;
 use crate::build::{Manifest, job};
 use crate::cluster_domain;
-use crate::controllers::runtime::intervals::obstacle_poll;
-use crate::observe::{ObjectKey, Observed};
+use crate::controllers::runtime::intervals::{POLL_INTERVAL, obstacle_poll};
+use crate::observe::{ObjectKey, Observed, Workload};
 use crate::status::Trouble;
 use crate::status::obstacle::{self, Obstacle};
 
@@ -47,6 +47,20 @@ struct Waiting {
     labels: StringMap,
 }
 
+/// The last reading of a child's obstacles.
+#[derive(Clone)]
+pub struct Reading {
+    /// The first obstacle.
+    pub trouble: Option<Trouble>,
+    /// The generation of the child, and the digest and the pods of each workload that waited.
+    of: (Option<i64>, Vec<(u64, Workload)>),
+    /// The first reading with the same `of`.
+    first: Moment,
+    at: Moment,
+    /// Time until the next reading, unless `of` changes.
+    pause: Duration,
+}
+
 /// Adds the first obstacle of the child's pods to its report.
 pub async fn report_obstacle<K: Child>(child: &K, cx: &Context, built: &[Manifest], report: &mut Report) {
     let (uid, memory) = (child.uid_str(), &cx.memory.obstacles);
@@ -54,31 +68,41 @@ pub async fn report_obstacle<K: Child>(child: &K, cx: &Context, built: &[Manifes
     let waiting: Vec<Waiting> = workloads.chain(waiting_restore(cx, uid)).collect();
     let not_ready = condition(child.conditions(), READY).filter(|ready| ready.status == "False");
     let since = not_ready.map(|ready| ready.last_transition_time.0);
-    let interval = obstacle_poll(memory.lock().len(), since.map_or(Duration::ZERO, |since| age(cx, since)));
+    let is_explained = report.troubles.iter().any(|trouble| trouble.reason == Reason::VolumeLost);
+    let mut pause = USUAL_WAIT;
+    if let Some(since) = since.filter(|since| !waiting.is_empty() && !is_explained && has_lasted(cx, *since))
+    {
+        let reading = reading(child, cx, &waiting, since).await;
+        pause = pause.max(reading.pause.saturating_sub(cx.clock.moment().since(reading.at)));
+        report.troubles.extend(reading.trouble.clone());
+        memory.insert(uid, reading);
+    } else {
+        memory.remove(uid);
+    }
     if !waiting.is_empty() {
-        let pause = interval.max(USUAL_WAIT);
         report.next_poll = Some(report.next_poll.map_or(pause, |poll| poll.min(pause)));
     }
-    let is_explained = report.troubles.iter().any(|trouble| trouble.reason == Reason::VolumeLost);
-    let Some(since) = since.filter(|since| !waiting.is_empty() && !is_explained && has_lasted(cx, *since))
-    else {
-        memory.remove(uid);
-        return;
+}
+
+/// The last reading of a child, or a new one if that is due. After a change, the pauses begin short again.
+async fn reading<K: Child>(child: &K, cx: &Context, waiting: &[Waiting], since: Timestamp) -> Reading {
+    let of =
+        (child.meta().generation, waiting.iter().map(|one| (one.seen.content, one.seen.workload)).collect());
+    let (now, memory) = (cx.clock.moment(), &cx.memory.obstacles);
+    let first = match memory.get(child.uid_str()) {
+        Some(last) if last.of == of && now.since(last.at) < last.pause => return last,
+        Some(last) if last.of == of => last.first,
+        Some(last) if now.since(last.at) < POLL_INTERVAL => return Reading { pause: POLL_INTERVAL, ..last },
+        _ => now,
     };
-    let now = cx.clock.moment();
-    if now.is_due(memory.get(uid).map(|(read, _)| read), interval) {
-        memory.insert(uid, (now, first_obstacle(cx, &waiting, since).await.map(|obstacle| obstacle.trouble)));
-    }
-    report.troubles.extend(memory.get(uid).and_then(|(_, trouble)| trouble));
+    let pause = obstacle_poll(memory.lock().len(), now.since(first));
+    let trouble = first_obstacle(cx, waiting, since).await.map(|obstacle| obstacle.trouble);
+    Reading { trouble, of, first, at: now, pause }
 }
 
 fn has_lasted(cx: &Context, since: Timestamp) -> bool {
-    age(cx, since) >= USUAL_WAIT
-}
-
-/// Zero for a time in the future, which comes from the clock of another machine.
-fn age(cx: &Context, since: Timestamp) -> Duration {
-    cx.clock.now().0.duration_since(since).try_into().unwrap_or_default()
+    let now = cx.clock.now().0;
+    now > since && now.duration_since(since).unsigned_abs() >= USUAL_WAIT
 }
 
 fn waiting_workload(cx: &Context, manifest: &Manifest) -> Option<Waiting> {

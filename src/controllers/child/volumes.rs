@@ -202,7 +202,8 @@ pub fn are_new(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> bool
 
 /// True if Kubernetes starts no instance of a new shard, and none has ever had a volume. The topology may not run either.
 pub fn were_never_used(shard: &MultiShard, cx: &Context) -> bool {
-    let is_held_up = cx.memory.obstacles.get(shard.uid_str()).is_some_and(|(_, obstacle)| obstacle.is_some());
+    let is_held_up =
+        cx.memory.obstacles.get(shard.uid_str()).is_some_and(|reading| reading.trouble.is_some());
     // A restarted operator does not know the obstacle yet.
     let is_said = shard.status.as_ref().is_some_and(|status| status.initialized == Truth::False);
     (is_held_up || is_said)

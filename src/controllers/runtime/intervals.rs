@@ -23,11 +23,11 @@ pub const RESYNC_INTERVAL: Duration = Duration::from_mins(10);
 
 /// Interval at which the API server is asked why the pods of a child do not start. `waiting` counts all such children.
 ///
-/// Together they ask about twice a second, so that an outage does not also overload the API server. But no child pauses for
-/// more than half of the time that it has `waited`, so that the old problems of others do not delay the report of a new one.
+/// It grows by half a second for each of them, so that an outage does not also overload the API server. But it is no longer
+/// than this child has `waited` without a change, so that the old problems of others do not delay the report of a new one.
 pub fn obstacle_poll(waiting: usize, waited: Duration) -> Duration {
     let turn = Duration::from_millis(500).saturating_mul(u32::try_from(waiting).unwrap_or(u32::MAX));
-    turn.min(waited / 2).clamp(POLL_INTERVAL, RESYNC_INTERVAL)
+    turn.min(waited).clamp(POLL_INTERVAL, RESYNC_INTERVAL)
 }
 
 /// Time after which objects are looked up if they were created, but their watch has not reported them.
@@ -48,7 +48,7 @@ mod tests {
     #[test]
     fn many_waiting_children_ask_less_often_unless_their_problem_is_new() {
         for (waiting, waited, expected) in
-            [(1, 3600, 10), (20, 3600, 10), (200, 3600, 100), (6000, 3600, 600), (6000, 60, 30)]
+            [(1, 3600, 10), (20, 3600, 10), (200, 3600, 100), (6000, 3600, 600), (6000, 30, 30)]
         {
             let interval = obstacle_poll(waiting, Duration::from_secs(waited));
             assert_eq!(interval.as_secs(), expected, "{waiting} children, {waited} s");

@@ -9,8 +9,8 @@ use super::server::Server;
 use super::{cluster, dependencies, run_engine};
 use crate::topology::Mode;
 
-/// The reads of one Deployment in ten minutes, while this many children wait.
-async fn reads_among(children: usize) -> usize {
+/// The reads of one Deployment while this many children wait: in ten minutes, and in 80 s after an edit.
+async fn reads_among(children: usize) -> (usize, usize) {
     let server = Server::default();
     for name in (0..children).map(|number| format!("c{number}")) {
         let admin = resolve::children(&from_value(cluster(&name)).unwrap()).admin.unwrap();
@@ -24,18 +24,29 @@ async fn reads_among(children: usize) -> usize {
         server.create("multiadmins", admin);
     }
     let reads = || server.reads("deployments", "c0", "c0-multiadmin");
-    let mut before = 0;
+    let reads_in = async |seconds| {
+        let before = reads();
+        sleep(Duration::from_secs(seconds)).await;
+        reads() - before
+    };
+    let mut found = (0, 0);
     run_engine(Engine::new(&Scope::All, dependencies(server.client(), Topology::new(Mode::Absent))), async {
-        sleep(Duration::from_mins(3)).await;
-        before = reads();
-        sleep(Duration::from_mins(10)).await;
+        reads_in(300).await;
+        found.0 = reads_in(600).await;
+        let mut admin = server.get("multiadmins", "c0", "c0-admin").unwrap();
+        admin["metadata"]["generation"] = 9.into();
+        server.create("multiadmins", admin);
+        found.1 = reads_in(80).await;
     })
     .await;
-    reads() - before
+    found
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_more_children_wait_the_less_often_each_asks_the_api_server() {
-    let (alone, among_many) = (reads_among(1).await, reads_among(200).await);
-    assert!(alone >= 19 && (5..=7).contains(&among_many), "{alone}, {among_many}");
+async fn many_waiting_children_ask_the_api_server_less_often_until_one_is_edited() {
+    let ((alone, _), (among_many, after_edit)) = (reads_among(1).await, reads_among(200).await);
+    assert!(
+        alone >= 19 && (5..=7).contains(&among_many) && after_edit >= 2,
+        "{alone} {among_many} {after_edit}"
+    );
 }
