@@ -307,6 +307,11 @@ async fn commands_know_the_shards_of_a_database() {
 
     person.fails(&["psql", "small/orders"], "; there is \"big/0-80\" or \"big/80-inf\"");
     person.fails(&["psql", "small/orders", "--key", "2"], "no primary of shard big/80-inf of database");
+    for command in ["psql", "switchover"] {
+        let errors = |option, value| person.run(&[command, "small/orders", option, value]).err;
+        assert!(errors("--key", "2").contains("warning: --key chooses the shard by SHA-256"), "{command}");
+        assert!(!errors("--shard", "0-80").contains("SHA-256"), "{command}");
+    }
     person.fails(&["psql", "small/orders", "--all-shards"], "no primary of shard big/0-80 of database");
     person.fails(&["switchover", "small/orders", "--shard", "0-80"], "cannot switch over shard big/0-80 of");
 

@@ -11,6 +11,9 @@ use multigres_webhooks::rules::text::advice;
 use super::session::Session;
 use super::target::Target;
 
+const OTHER_HASH: &str = "--key chooses the shard by SHA-256, like the check multigres_shard.owns. For a table with \
+                          multigres_shard.holds or another hash, use --shard.";
+
 /// The options that choose among the shards of a database.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct ShardChoice {
@@ -31,7 +34,12 @@ impl ShardChoice {
         let cluster = session.cluster(&target.cluster).await?;
         let database = target.database_of(&cluster)?;
         let existing = session.shards(&target.cluster, &database).await?;
-        self.among(&database, complete(&cluster, &database, existing))
+        let shards = self.among(&database, complete(&cluster, &database, existing))?;
+        // On a wrong shard, a query would find no rows without an error.
+        if self.key.is_some() {
+            eprintln!("warning: {OTHER_HASH}");
+        }
+        Ok(shards)
     }
 
     /// The only shard that the options allow.
