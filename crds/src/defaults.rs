@@ -46,7 +46,7 @@ pub const FULL_BACKUPS: i32 = 7;
 /// Number of differential backups to keep, which is also Multigres' own default.
 pub const DIFFERENTIAL_BACKUPS: i32 = 1;
 
-/// Table group of the short form, and the only one that Multigres v0.1.0 serves.
+/// Table group of the `pools` form, and the only one that Multigres v0.1.0 serves.
 pub const TABLE_GROUP: &str = "default";
 /// Key range of a table group's only shard, and the only one that Multigres v0.1.0 serves.
 pub const ALL_KEYS: &str = "0-inf";

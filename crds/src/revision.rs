@@ -58,7 +58,7 @@ pub enum Feature {
     PairRollouts,
     /// The orchestrators do not see the instances of `readOnly` pools.
     Readers,
-    /// The primary returns to the `primary` pool of the short form.
+    /// The primary returns to the `primary` pool of the `pools` form.
     Failback,
     /// Gateways limit no statement, and wait for their sessions before they end.
     PatientGateways,

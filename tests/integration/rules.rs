@@ -98,7 +98,7 @@ fn edited(mut cluster: Value, edit: fn(&mut Value)) -> Value {
     cluster
 }
 
-/// The pools of the short form.
+/// The pools of the `pools` form.
 pub fn entries(cluster: &mut Value) -> &mut Value {
     &mut cluster["spec"]["databases"]["templates"][0]["spec"]["pools"]
 }
@@ -126,7 +126,7 @@ fn database(cluster: &mut Value, index: usize) -> &mut Value {
     &mut cluster["spec"]["databases"]["templates"][index]
 }
 
-/// The volume of the primary in the short form. Its replicas inherit it.
+/// The volume of the primary in the `pools` form. Its replicas inherit it.
 fn volume(cluster: &mut Value) -> &mut Value {
     &mut entries(cluster)[0]["primary"]["dataVolumeClaimTemplate"]
 }

@@ -57,7 +57,7 @@ pub fn small() -> Value {
     )
 }
 
-/// The small cluster with other databases, separated by spaces. `a` is one in the short form, `a/tg/2` is a table
+/// The small cluster with other databases, separated by spaces. `a` is one in the `pools` form, `a/tg/2` is a table
 /// group with two shards, and `*a` is the default database.
 pub fn with_databases(databases: &str) -> Value {
     let mut cluster = small();
@@ -88,7 +88,7 @@ pub fn cell_etcd(managed_spec: &Value) -> Edit {
     edit("/spec/cells/templates/0", "/spec", json!({"topoServer": {"managedSpec": managed_spec}}))
 }
 
-/// Path of the database in the short form.
+/// Path of the database in the `pools` form.
 pub const SHORT: &str = "/spec/databases/templates/0";
 /// Path of the database in the full form.
 pub const FULL: &str = "/spec/databases/templates/1";

@@ -18,7 +18,7 @@ pub struct TableGroupSource<'a> {
     pub shards: i32,
     /// The pools of each shard.
     pub pools: Vec<PoolSource<'a>>,
-    /// Index in `tableGroups`. None in the short form.
+    /// Index in `tableGroups`. None in the `pools` form.
     pub index: Option<usize>,
 }
 
@@ -154,7 +154,7 @@ impl<'a> From<&'a Pool> for PoolFields<'a> {
     }
 }
 
-/// The table groups of a database. In the short form, there is one group with one shard.
+/// The table groups of a database. In the `pools` form, there is one group with one shard.
 pub fn table_groups(database: &DatabaseTemplateSpec) -> Vec<TableGroupSource<'_>> {
     if !database.table_groups.is_empty() {
         return database

@@ -1,4 +1,4 @@
-//! The databases of a cluster, as a user writes them: in a short form by cell, or by table group and shard.
+//! The databases of a cluster, as a user writes them: by `instances`, by cell in `pools`, or by table group and shard.
 
 use kube::KubeSchema;
 use schemars::JsonSchema;

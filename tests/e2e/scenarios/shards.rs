@@ -58,7 +58,7 @@ pub async fn the_proposals_shards_serve(bench: &mut Bench) -> anyhow::Result<()>
     delete_namespace(node, external::ETCD).await
 }
 
-/// The short form of [`the_proposals_shards_serve`], whose nine instances keep two cores busy: only the table group with
+/// A smaller version of [`the_proposals_shards_serve`], whose nine instances keep two cores busy: only the table group with
 /// two shards, in one cell.
 pub async fn two_shards_serve(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await?;

@@ -142,7 +142,7 @@ fn with(mut pool: Value, fields: impl IntoIterator<Item = (&'static str, Value)>
     pool
 }
 
-/// Pools in the short form, one for each of some cells. The first one has the primary and enough instances. Its
+/// Pools in the `pools` form, one for each of some cells. The first one has the primary and enough instances. Its
 /// replicas may inherit the volume.
 fn short_form(cells: Vec<&'static str>) -> impl Strategy<Value = Value> {
     let count = cells.len();

@@ -158,7 +158,7 @@ fn cluster_database() -> Value {
     cluster("")["spec"]["databases"]["templates"][0]["spec"].take()
 }
 
-/// Pools of a random database in the short form.
+/// Pools of a random database in the `pools` form.
 fn pools<'a>(spec: &'a mut Value, rng: &mut StdRng) -> Option<&'a mut Vec<Value>> {
     let databases = items(spec, "databases");
     let index = rng.random_range(0..databases.len().max(1));

@@ -22,7 +22,7 @@ fn more_instances(cluster: &mut Value) {
     pool(cluster, 0)["replicas"] = json!(3);
 }
 
-/// Keeps only the first cell, and the short form's pools there.
+/// Keeps only the first cell, and the `pools` form's pools there.
 fn one_cell(cluster: &mut Value) {
     cluster["spec"]["cells"]["templates"].as_array_mut().unwrap().pop();
     cluster["spec"]["databases"]["templates"].as_array_mut().unwrap().pop();

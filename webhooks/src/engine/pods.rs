@@ -58,7 +58,7 @@ macro_rules! written_pool {
 }
 
 impl<'a> WrittenPool<'a> {
-    /// The fields of a pool in the short form.
+    /// The fields of a pool in the `pools` form.
     pub fn short(pool: &'a ShortPool, containers: ContainerNames) -> Self {
         written_pool!(pool, containers)
     }

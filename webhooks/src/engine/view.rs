@@ -289,7 +289,7 @@ impl<'a> Database<'a> {
         DATABASES.item(self.index, &self.template.name)
     }
 
-    /// Path of the name of a table group. In the short form, that of the database.
+    /// Path of the name of a table group. In the `pools` form, that of the database.
     pub(crate) fn group_path(&self, group: &TableGroupSource<'_>) -> FieldPath {
         let template = FieldPath::from(&self.path());
         match group.index {
@@ -308,7 +308,7 @@ impl<'a> Database<'a> {
         }
     }
 
-    /// Path of the object that has the cell of a pool. In the short form, this is the entry, and otherwise the pool
+    /// Path of the object that has the cell of a pool. In the `pools` form, this is the entry, and otherwise the pool
     /// itself.
     pub(crate) fn entry_path(&self, pool: &PoolSource<'_>) -> FieldPath {
         let template = self.path();

@@ -270,7 +270,7 @@ rule!(
 );
 
 fn bounds(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    // An entry of the short form can contain two pools.
+    // An entry of the `pools` form can contain two pools.
     cx.new.each_database(|path, database| {
         let pools: usize =
             database.groups.iter().filter(|group| group.index.is_none()).map(|group| group.pools.len()).sum();

@@ -139,7 +139,7 @@ fn judge(
 /// The form in which the pools are written. It determines the possible intermediate steps.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Form {
-    /// The short form, with one primary pool and derived names.
+    /// The `pools` form, with one primary pool and derived names.
     Short,
     Full,
 }
@@ -173,7 +173,7 @@ impl InstanceChange {
         self.shrunk().find(|pool| self.new.count(pool) == 0).map(|pool| pool.pool.as_str())
     }
 
-    /// The former and the new name of a pool of the short form that is now written as a full one, in the same cell.
+    /// The former and the new name of a pool of the `pools` form that is now written as a full one, in the same cell.
     fn renamed(&self) -> Option<(&str, &str)> {
         let has_derived_name = |pool: &&Identity| pool.pool == format!("{}-primary", pool.cell);
         let former = self.shrunk().filter(has_derived_name).find(|pool| self.new.count(pool) == 0)?;
@@ -266,7 +266,7 @@ mod tests {
         vec![edit(FULL, "/spec/tableGroups/0/shardTemplate/pools", json!(pools))]
     }
 
-    /// Pools in the short form: cell, and number of instances of the primary and of the replica pool.
+    /// Pools in the `pools` form: cell, and number of instances of the primary and of the replica pool.
     fn entries(entries: &[(&str, i32, i32)]) -> Vec<Edit> {
         let member = |replicas: i32| json!({"replicas": replicas, "dataVolumeClaimTemplate": volume("1Gi")});
         let entry = |(cell, primary, replica): &(&str, i32, i32)| {

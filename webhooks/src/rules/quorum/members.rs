@@ -16,7 +16,7 @@ pub struct Identity {
 const MAX_NAME: usize = 50;
 
 impl Identity {
-    /// A pool of the short form.
+    /// A pool of the `pools` form.
     fn of_role(cell: &str, role: &str) -> Self {
         Self { pool: format!("{cell}-{role}"), cell: cell.to_owned() }
     }
@@ -104,7 +104,7 @@ impl Members {
         (pools, renamed)
     }
 
-    /// The pool in which the primary is preferred, in the short form.
+    /// The pool in which the primary is preferred, in the `pools` form.
     fn primary(&self) -> Option<&Identity> {
         self.0.keys().find(|pool| pool.is_of_role("primary"))
     }
@@ -156,7 +156,7 @@ pub fn plan(policy: DurabilityPolicy, old: &Members, new: &Members) -> Option<Ve
     Some(states)
 }
 
-/// Like `plan`, but each state has exactly one primary pool, as the short form requires. If the primary pool moves to
+/// Like `plan`, but each state has exactly one primary pool, as the `pools` form requires. If the primary pool moves to
 /// another cell, this cell first gets a replica pool, and the old cell keeps one until the end.
 pub fn plan_with_one_primary(policy: DurabilityPolicy, old: &Members, new: &Members) -> Option<Vec<Members>> {
     let (Some(from), Some(to)) = (old.primary(), new.primary()) else { return plan(policy, old, new) };
@@ -201,7 +201,7 @@ pub mod tests {
         pools.iter().map(|(pool, cell, instances)| (identity(pool, cell), *instances)).collect()
     }
 
-    /// Random states in the short form: one primary pool, and replica pools.
+    /// Random states in the `pools` form: one primary pool, and replica pools.
     pub fn any_entries() -> impl Strategy<Value = Members> {
         let pools = ("[ab]", 1..10_i32, prop::collection::btree_map("[ab]", 0..12_i32, 0..3));
         pools.prop_map(|(cell, primary, replicas)| {

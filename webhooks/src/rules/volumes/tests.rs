@@ -304,7 +304,7 @@ fn an_unnamed_pool_is_identified_by_type_and_cell() {
             ),
         ],
     );
-    // In the short form, the name depends only on the cell.
+    // In the `pools` form, the name depends only on the cell.
     update(
         "U05",
         &[(
