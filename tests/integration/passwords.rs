@@ -30,6 +30,14 @@ async fn forge_connection(namespace: &Namespace<'_>) {
     namespace.must(&["patch", "secret", CONNECTION, "-p", patch]).await;
 }
 
+/// Pauses or resumes the cluster, and waits until its shard reports that.
+async fn set_paused(namespace: &Namespace<'_>, is_paused: bool) {
+    let patch = json!({"spec": {"paused": is_paused}}).to_string();
+    namespace.must(&["patch", "multigrescluster", "small", "--type=merge", "-p", &patch]).await;
+    let follows = |shard: &Value| (condition(shard, "Paused") == Some(("True", "Paused"))) == is_paused;
+    namespace.until("multishard", SHARD, "it follows spec.paused", follows).await;
+}
+
 async fn scale_up(namespace: &Namespace<'_>) {
     namespace.apply(&SMALL.replace("replicas: 2", "replicas: 3")).await.unwrap();
     namespace.until("statefulset", SET, "three replicas", |set| set["spec"]["replicas"] == 3).await;
@@ -63,9 +71,10 @@ async fn a_lost_password_is_restored_from_the_connection_secret() {
 async fn without_a_password_running_databases_are_still_managed() {
     let namespace = small("password-gone").await;
     let before = namespace.get("secret", PASSWORD).await.unwrap();
-    // Otherwise the operator could restore the first Secret from the second one, before that is deleted too.
-    forge_connection(&namespace).await;
+    // Otherwise the operator could restore either Secret from what it read before the deletion.
+    set_paused(&namespace, true).await;
     namespace.must(&["delete", "secret", PASSWORD, CONNECTION]).await;
+    set_paused(&namespace, false).await;
     is_reconciled(&namespace).await;
     until_stalled(&namespace, "PasswordMissing").await;
     scale_up(&namespace).await;
