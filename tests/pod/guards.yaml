@@ -68,6 +68,13 @@
   call: *from
   has_acted: test -e rewound -a ! -e checkpoint
 
+- name: no segment is skipped whose records the archive lacks
+  setup: |
+    install archive_wal.sh archive_wal.sh; echo own >pg_wal/000000010000000000000003; printf '1\t0/9000100\n' >pg_wal/00000002.history
+    stub pgbackrest 'case $* in *archive-get*) echo owl >"$6" ;; *) exit 45 ;; esac'; stub pg_waldump :
+  danger: stub pg_waldump 'echo rmgr:'
+  call: archive_wal.sh pg_wal/000000010000000000000003 pgbackrest
+  has_acted: test $? = 0
 - name: own WAL after a fork is not replaced
   setup: &restore |
     install restore_wal.sh restore_wal.sh; noted 'Backup start location' 0/0

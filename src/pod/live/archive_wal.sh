@@ -8,6 +8,8 @@ set -u
 PGDATA=$PWD
 . "${0%/*}/lib.sh"
 STATUS=pg_wal/archive_status
+# pgBackRest's code if the archive has a different file of the same name.
+OTHER_CHECKSUM=45
 asked=$1 further='' count=1
 shift
 
@@ -17,6 +19,29 @@ is_owner() {
     [ -e "$TAKEN_OVER" ] || [ ! -s "$OWN_SETTINGS/owned" ] ||
         { read -r since <"$OWN_SETTINGS/owned" && [ $((now - since)) -lt 30 ] && return; }
     sh "${0%/*}/hand_over.sh" >&2 && echo "$now" >"$OWN_SETTINGS/owned"
+}
+
+# True if the file $1 is of an earlier timeline, and the archive's different copy has all WAL that this server's history needs of it.
+# Rewinds and promotions leave such files, with other bytes after their last record. Each would stop the archive for good.
+is_superfluous() (
+    segment=${1%.partial}
+    for newest in pg_wal/????????.history; do :; done
+    { [ "${#segment}" = 24 ] && [ -e "$newest" ]; } || exit 1
+    [ "$(timeline_of "$segment")" -lt "$(timeline_of "${newest##*/}")" ] || exit 1
+    history=$(cat "$newest") || unknown 'its history'
+    left=$(left_at "$(timeline_of "$segment")" "$history")
+    # A later timeline has its own copy of the segment in which it begins.
+    [ "${left:-0}" -ge $(($(start_of "$segment") + SEGMENT)) ] || exit 0
+    trap 'rm -f "$ARCHIVED_COPY"' EXIT
+    pgbackrest --stanza=multigres --config="$BACKUP_SETTINGS" --no-archive-async archive-get "$1" "$ARCHIVED_COPY" >&2 &&
+        at=$(differs_at "$1" "$ARCHIVED_COPY") && [ -n "$at" ] && ! goes_beyond "$1" "$at"
+)
+
+# Ends the script unless the push of the asked file, which has ended with the code $1, is complete.
+check_push() {
+    [ "$1" != 0 ] || return 0
+    { [ "$1" = "$OTHER_CHECKSUM" ] && is_superfluous "${asked##*/}"; } || exit "$1"
+    echo "${asked##*/} is skipped: the archive has another copy, which lacks nothing" >&2
 }
 
 [ -z "${OWN_SETTINGS:-}" ] || [ ! -e "${0%/*}/hand_over.sh" ] || is_owner || exit 1
@@ -29,20 +54,26 @@ if find_next "${asked##*/}"; then
         further="$further pg_wal/$name" count=$((count + 1))
     done
 fi
-[ -n "$further" ] || exec "$@" "$asked"
+if [ -z "$further" ]; then
+    "$@" "$asked"
+    check_push $?
+    exit
+fi
 
 [ "${PGBACKREST_COMPRESS_TYPE:-zst}" != zst ] || export PGBACKREST_COMPRESS_LEVEL=1
 # Background jobs of a shell would ignore the signal of an immediate shutdown.
 # shellcheck disable=SC2016
-pushed=$(echo "$asked$further" | xargs -n 1 -P "$count" sh -c 'for file; do :; done; "$@" >&2 && echo "$file"' sh "$@")
+codes=$(echo "$asked$further" | xargs -n 1 -P "$count" sh -c 'for file; do :; done; "$@" >&2; echo "$file=$?;"' sh "$@")
 
-is_pushed() {
-    [ "${pushed#*"$1"}" != "$pushed" ]
+# Prints the code of the push of the file $1, or 1 if that did not end.
+code_of() {
+    code=${codes#*"$1="}
+    if [ "$code" = "$codes" ]; then echo 1; else echo "${code%%;*}"; fi
 }
 
 # All files after a failed one stay in the queue. So a survey can tell them from those after a gap.
-is_pushed "$asked" || exit 1
+check_push "$(code_of "$asked")"
 for file in $further; do
-    is_pushed "$file" || break
+    [ "$(code_of "$file")" = 0 ] || break
     mv "$STATUS/${file##*/}.ready" "$STATUS/${file##*/}.done" || break
 done

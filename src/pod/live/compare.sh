@@ -102,9 +102,8 @@ is_continued() {
     [ -n "$last" ] && find_fork || return 2
     start=$(start_of "$last")
     if [ -z "$fork" ] || [ "$fork" -ge $((start + SEGMENT)) ]; then
-        get "$last" || return 2
-        said=$(LC_ALL=C cmp "$PGDATA/pg_wal/$last" "$WORK/file") && return
-        case $said in *' differ: '*) said=${said#* differ: * } fork=$((start + ${said%%,*} - 1)) ;; *) return 2 ;; esac
+        get "$last" && fork=$(differs_at "$last" "$WORK/file") || return 2
+        [ -n "$fork" ] || return 0
     fi
     # The first 24 bytes say how the segment continues the one before.
     [ "$fork" -ge $((start + 24)) ] && ! goes_beyond "$last" "$fork"

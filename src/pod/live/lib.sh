@@ -29,6 +29,7 @@ AWAITED_PEERS=$VOLUME/awaited-peers
 ARCHIVE_PATIENCE=$VOLUME/archive-patience
 ARCHIVE_TIMEOUT=$VOLUME/archive-timeout
 PREFETCHED=$VOLUME/prefetched
+ARCHIVED_COPY=$VOLUME/archived-copy
 HAS_POOLER_ROLE=$PGDATA/has_pooler_role
 SINGLE=$PGDATA/multigres/single
 RULES=$VOLUME/pg_hba.conf
@@ -205,6 +206,13 @@ goes_beyond() {
     0/* | 1/*'could not find'* | 1/*'error in WAL record'* | 1/*'WAL segment size'*) return 1 ;;
     esac
     unknown "segment $1: $said"
+}
+
+# Prints the byte at which the file $2 first differs from this instance's copy of segment $1, or nothing if they are equal.
+differs_at() {
+    said=$(LC_ALL=C cmp "$PGDATA/pg_wal/$1" "$2") && return
+    case $said in *' differ: '*) said=${said#* differ: * } ;; *) return 1 ;; esac
+    echo $(($(start_of "$1") + ${said%%,*} - 1))
 }
 
 # True if the file $1 was written in the last $2 seconds.
