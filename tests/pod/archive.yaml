@@ -16,8 +16,8 @@
   setup: *push
   script: |
     stub pgbackrest 'echo "$1"; case $1 in *2) eval "$END" ;; esac'; queue 1 2 3 4 5
-    for END in 'exit 1' 'kill -KILL $PPID'; do export END; push 1; push 2; done; states
-  prints: 0 1 0 1 01.ready 02.ready 03.ready 04.ready 05.ready
+    for END in 'exit 1' 'exit 137' 'kill -KILL $PPID'; do export END; push 1; push 2; done; states
+  prints: 0 1 0 1 0 1 01.ready 02.ready 03.ready 04.ready 05.ready
 - name: nothing counts as pushed if no push begins
   setup: *push
   script: stub xargs 'exit 137'; queue 1 2 3; push 1; states
@@ -27,14 +27,14 @@
     queue() { for n; do echo own >"pg_wal/$(printf %08X 1 0 "$n")"; touch "pg_wal/archive_status/$(printf %08X 1 0 "$n").ready"; done; }
     push() { sh "$LIVE/archive_wal.sh" "pg_wal/$(printf %08X "${TIMELINE:-1}" 0 "$1")${2:-}" pgbackrest; echo $?; }
     stub pgbackrest 'case $* in *archive-get*) echo owl >"$6"; exit "${GET:-0}" ;; *4) ;; *) exit "${CODE:-45}" ;; esac'
-    stub pg_waldump '[ "$1" = --start=0/3000002 ] && [ -z "${RECORDS:-}" ] || echo rmgr: Heap'
+    stub pg_waldump '[ "$1" != --quiet ] || exit "${IS_CUT:-0}"; [ "$1" = --start=0/3000002 ] && [ -z "${RECORDS:-}" ] || echo rmgr: Heap'
     printf '1\t0/9000100\n' >pg_wal/00000003.history; queue 3
-  script: push 3; (export RECORDS=yes; push 3); ls ..
-  prints: 0 45 pg_data pg_sockets pgbackrest
+  script: push 3; (export RECORDS=yes; push 3); (export IS_CUT=1; push 3); ls ..
+  prints: 0 45 45 pg_data pg_sockets pgbackrest
 - name: the segment of a fork and those of an abandoned timeline need no comparison
   setup: *conflict
-  script: export GET=1; push 8; push 9; push 9 .partial; push 10; TIMELINE=2; push 3
-  prints: 45 0 0 0 0
+  script: export GET=1; push 8; push 9; push 9 .partial; push 3 .partial; push 10; TIMELINE=2; push 3
+  prints: 45 0 0 0 0 0
 - name: no segment of the own timeline is skipped, and none after another failure
   setup: *conflict
   script: (TIMELINE=3; push 9); (export CODE=82; push 9); rm pg_wal/*.history; push 3
@@ -43,6 +43,12 @@
   setup: *conflict
   script: export WAL_PROCESSES=3; queue 4 5 6; (export RECORDS=yes; push 3); push 3; ls pg_wal/archive_status | cut -c 23-
   prints: 45 0 03.ready 04.done 05.ready 06.ready
+- name: before a rewind, only a different copy in the archive lets the later pushes go on
+  setup: *conflict
+  script: |
+    . "$LIVE/lib.sh"; eval "$(sed -n '/^archive_until/,/^}/p' "$LIVE/pg_rewind.sh")"; queue 4
+    for CODE in 82 45; do export CODE; archive_until 0/9000000; ls pg_wal/archive_status | cut -c 23-; done
+  prints: 03.ready 04.ready 03.ready 04.done
 - name: a history file is pushed alone
   setup: *push
   script: stub pgbackrest 'echo "$1"; exit 82'; sh "$LIVE/archive_wal.sh" pg_wal/00000002.history pgbackrest; echo $?

@@ -8,8 +8,6 @@ set -u
 PGDATA=$PWD
 . "${0%/*}/lib.sh"
 STATUS=pg_wal/archive_status
-# pgBackRest's code if the archive has a different file of the same name.
-OTHER_CHECKSUM=45
 asked=$1 further='' count=1
 shift
 
@@ -21,27 +19,28 @@ is_owner() {
     sh "${0%/*}/hand_over.sh" >&2 && echo "$now" >"$OWN_SETTINGS/owned"
 }
 
-# True if the file $1 is of an earlier timeline, and the archive's different copy has all WAL that this server's history needs of it.
-# Rewinds and promotions leave such files, with other bytes after their last record. Each would stop the archive for good.
+# True if the file $1 is of an earlier timeline, and restores can do with the different copy that the archive has. Rewinds and
+# promotions leave such files, with other bytes after their last record. Each would stop the archive for good.
 is_superfluous() (
-    segment=${1%.partial}
+    segment=${1%.partial} copy=$ARCHIVED_COPY/$1
     for newest in pg_wal/????????.history; do :; done
-    { [ "${#segment}" = 24 ] && [ -e "$newest" ]; } || exit 1
+    { [ "${#segment}" = 24 ] && [ -s "$newest" ]; } || exit 1
     [ "$(timeline_of "$segment")" -lt "$(timeline_of "${newest##*/}")" ] || exit 1
-    history=$(cat "$newest") || unknown 'its history'
-    left=$(left_at "$(timeline_of "$segment")" "$history")
+    { history=$(cat "$newest") && left=$(left_at "$(timeline_of "$segment")" "$history"); } || unknown 'its history'
     # A later timeline has its own copy of the segment in which it begins.
-    [ "${left:-0}" -ge $(($(start_of "$segment") + SEGMENT)) ] || exit 0
-    trap 'rm -f "$ARCHIVED_COPY"' EXIT
-    pgbackrest --stanza=multigres --config="$BACKUP_SETTINGS" --no-archive-async archive-get "$1" "$ARCHIVED_COPY" >&2 &&
-        at=$(differs_at "$1" "$ARCHIVED_COPY") && [ -n "$at" ] && ! goes_beyond "$1" "$at"
+    if [ "$segment" != "$1" ] || [ "${left:-0}" -lt $(($(start_of "$segment") + SEGMENT)) ]; then exit 0; fi
+    trap 'rm -rf "$ARCHIVED_COPY"' EXIT
+    # The archived copy must be complete, and have each record of this one.
+    mkdir -p "$ARCHIVED_COPY" &&
+        pgbackrest --stanza=multigres --config="$BACKUP_SETTINGS" --no-archive-async archive-get "$1" "$copy" >&2 &&
+        pg_waldump --quiet "$copy" && at=$(differs_at "$1" "$copy") && [ -n "$at" ] && ! goes_beyond "$1" "$at"
 )
 
 # Ends the script unless the push of the asked file, which has ended with the code $1, is complete.
 check_push() {
     [ "$1" != 0 ] || return 0
     { [ "$1" = "$OTHER_CHECKSUM" ] && is_superfluous "${asked##*/}"; } || exit "$1"
-    echo "${asked##*/} is skipped: the archive has another copy, which lacks nothing" >&2
+    echo "${asked##*/} is skipped: the archive has a different copy, and restores do not need this one" >&2
 }
 
 [ -z "${OWN_SETTINGS:-}" ] || [ ! -e "${0%/*}/hand_over.sh" ] || is_owner || exit 1
@@ -65,10 +64,10 @@ fi
 # shellcheck disable=SC2016
 codes=$(echo "$asked$further" | xargs -n 1 -P "$count" sh -c 'for file; do :; done; "$@" >&2; echo "$file=$?;"' sh "$@")
 
-# Prints the code of the push of the file $1, or 1 if that did not end.
+# Prints the code of the push of the file $1, or 1 if that did not end. PostgreSQL would not count a code above 125 as a failure.
 code_of() {
     code=${codes#*"$1="}
-    if [ "$code" = "$codes" ]; then echo 1; else echo "${code%%;*}"; fi
+    if [ "$code" != "$codes" ] && [ "${code%%;*}" -le 125 ]; then echo "${code%%;*}"; else echo 1; fi
 }
 
 # All files after a failed one stay in the queue. So a survey can tell them from those after a gap.

@@ -38,6 +38,8 @@ MADE_BY=$PGDATA/restore_request
 LAST_START=${OWN_SETTINGS:-$VOLUME}/last-start
 ACCEPTED=${OWN_SETTINGS:-$VOLUME}/accepted
 
+# pgBackRest's code if the archive has a different file of the same name.
+OTHER_CHECKSUM=45
 # Bytes of a segment.
 SEGMENT=16777216
 NEWLINE='

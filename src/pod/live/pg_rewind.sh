@@ -108,7 +108,8 @@ archive_until() {
         name=${name%.ready}
         { [ -e "$status" ] && [ $(($(start_of "$name") + SEGMENT)) -le "$(bytes_of "$1")" ]; } || continue
         timeout -s KILL 20 pgbackrest --stanza=multigres --config="$BACKUP_SETTINGS" --no-archive-async \
-            archive-push "$PGDATA/pg_wal/$name" >/dev/null 2>&1 || return 0
+            archive-push "$PGDATA/pg_wal/$name" >/dev/null 2>&1 ||
+            if [ $? = "$OTHER_CHECKSUM" ]; then continue; else return 0; fi
         mv "$status" "${status%.ready}.done"
     done
 }
