@@ -26,7 +26,7 @@
   setup: &conflict |
     queue() { for n; do echo own >"pg_wal/$(printf %08X 1 0 "$n")"; touch "pg_wal/archive_status/$(printf %08X 1 0 "$n").ready"; done; }
     push() { sh "$LIVE/archive_wal.sh" "pg_wal/$(printf %08X "${TIMELINE:-1}" 0 "$1")${2:-}" pgbackrest; echo $?; }
-    stub pgbackrest 'case $* in *archive-get*) echo owl >"$6"; exit "${GET:-0}" ;; *4) ;; *) exit "${CODE:-45}" ;; esac'
+    stub pgbackrest 'case $* in *archive-get*) echo owl >"$7"; exit "${GET:-0}" ;; *4) ;; *) exit "${CODE:-45}" ;; esac'
     stub pg_waldump '[ "$1" != --quiet ] || exit "${IS_CUT:-0}"; [ "$1" = --start=0/3000002 ] && [ -z "${RECORDS:-}" ] || echo rmgr: Heap'
     printf '1\t0/9000100\n' >pg_wal/00000003.history; queue 3
   script: push 3; (export RECORDS=yes; push 3); (export IS_CUT=1; push 3); ls ..
@@ -51,8 +51,16 @@
   prints: 03.ready 04.ready 03.ready 04.done
 - name: a history file is pushed alone
   setup: *push
-  script: stub pgbackrest 'echo "$1"; exit 82'; sh "$LIVE/archive_wal.sh" pg_wal/00000002.history pgbackrest; echo $?
+  script: stub pgbackrest 'echo "$1"; exit 82'; sh "$LIVE/archive_wal.sh" pg_wal/00000002.history pgbackrest 2>&1; echo $?
   prints: pg_wal/00000002.history 82
+- name: a single push that is killed counts as a failure too
+  setup: *push
+  script: stub pgbackrest 'kill -KILL $$'; queue 1; push 1
+  prints: "1"
+- name: only a backlog is compressed with the lowest level
+  setup: *push
+  script: stub pgbackrest 'echo "level${PGBACKREST_COMPRESS_LEVEL:-}" >>calls'; queue 1 2 3; push 1; push 3; cat calls
+  prints: 0 0 level1 level1 level
 - name: only a pod with the variable gets the command
   setup: install pg_ctl pg_ctl.sh; stub pg_ctl 'echo "$*"'
   script: for n in '' 2; do WAL_PROCESSES=$n "$ROOT/etc/pg_ctl" start | grep -c 'archive_wal.sh %p pgbackrest'; done

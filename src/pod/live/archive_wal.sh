@@ -23,7 +23,7 @@ is_owner() {
 # promotions leave such files, with other bytes after their last record. Each would stop the archive for good.
 is_superfluous() (
     segment=${1%.partial} copy=$ARCHIVED_COPY/$1
-    for newest in pg_wal/????????.history; do :; done
+    find_newest_history
     { [ "${#segment}" = 24 ] && [ -s "$newest" ]; } || exit 1
     [ "$(timeline_of "$segment")" -lt "$(timeline_of "${newest##*/}")" ] || exit 1
     { history=$(cat "$newest") && left=$(left_at "$(timeline_of "$segment")" "$history"); } || unknown 'its history'
@@ -31,17 +31,9 @@ is_superfluous() (
     if [ "$segment" != "$1" ] || [ "${left:-0}" -lt $(($(start_of "$segment") + SEGMENT)) ]; then exit 0; fi
     trap 'rm -rf "$ARCHIVED_COPY"' EXIT
     # The archived copy must be complete, and have each record of this one.
-    mkdir -p "$ARCHIVED_COPY" &&
-        pgbackrest --stanza=multigres --config="$BACKUP_SETTINGS" --no-archive-async archive-get "$1" "$copy" >&2 &&
+    mkdir -p "$ARCHIVED_COPY" && get_archived "$1" "$copy" >&2 &&
         pg_waldump --quiet "$copy" && at=$(differs_at "$1" "$copy") && [ -n "$at" ] && ! goes_beyond "$1" "$at"
 )
-
-# Ends the script unless the push of the asked file, which has ended with the code $1, is complete.
-check_push() {
-    [ "$1" != 0 ] || return 0
-    { [ "$1" = "$OTHER_CHECKSUM" ] && is_superfluous "${asked##*/}"; } || exit "$1"
-    echo "${asked##*/} is skipped: the archive has a different copy, and restores do not need this one" >&2
-}
 
 [ -z "${OWN_SETTINGS:-}" ] || [ ! -e "${0%/*}/hand_over.sh" ] || is_owner || exit 1
 [ ! -d "$PREFETCHED" ] || rm -rf "$PREFETCHED"
@@ -53,13 +45,8 @@ if find_next "${asked##*/}"; then
         further="$further pg_wal/$name" count=$((count + 1))
     done
 fi
-if [ -z "$further" ]; then
-    "$@" "$asked"
-    check_push $?
-    exit
-fi
 
-[ "${PGBACKREST_COMPRESS_TYPE:-zst}" != zst ] || export PGBACKREST_COMPRESS_LEVEL=1
+[ -z "$further" ] || [ "${PGBACKREST_COMPRESS_TYPE:-zst}" != zst ] || export PGBACKREST_COMPRESS_LEVEL=1
 # Background jobs of a shell would ignore the signal of an immediate shutdown.
 # shellcheck disable=SC2016
 codes=$(echo "$asked$further" | xargs -n 1 -P "$count" sh -c 'for file; do :; done; "$@" >&2; echo "$file=$?;"' sh "$@")
@@ -71,7 +58,11 @@ code_of() {
 }
 
 # All files after a failed one stay in the queue. So a survey can tell them from those after a gap.
-check_push "$(code_of "$asked")"
+code=$(code_of "$asked")
+if [ "$code" != 0 ]; then
+    { [ "$code" = "$OTHER_CHECKSUM" ] && is_superfluous "${asked##*/}"; } || exit "$code"
+    echo "${asked##*/} is skipped: the archive has a different copy, and restores do not need this one" >&2
+fi
 for file in $further; do
     [ "$(code_of "$file")" = 0 ] || break
     mv "$STATUS/${file##*/}.ready" "$STATUS/${file##*/}.done" || break

@@ -181,6 +181,11 @@ find_next() {
     next=$(printf %s%08X%08X "$1" $(($2 / 256)) $(($2 % 256)))
 }
 
+# Sets $newest to the path of the newest history file of this instance. On the first timeline, no such file exists.
+find_newest_history() {
+    for newest in "$PGDATA"/pg_wal/????????.history; do :; done
+}
+
 # Prints the byte at which the history $2 leaves timeline $1, if it does.
 left_at() {
     while read -r timeline at _; do
@@ -226,6 +231,11 @@ is_newer() {
 is_after() {
     # shellcheck disable=SC3012 # Each shell has this test.
     [ "$1" \> "$2" ]
+}
+
+# Copies the file $1 of the archive to $2, as it is and with no time limit.
+get_archived() {
+    pgbackrest --stanza=multigres --config="$BACKUP_SETTINGS" --no-archive-async --log-level-console=warn archive-get "$1" "$2"
 }
 
 list_archive() {

@@ -24,8 +24,7 @@ PGDATA=$PWD
 # A standby asks again. Any other recovery takes a code below 126 for the end of the archive.
 [ ! -f recovery.signal ] || CODE_OF_UNKNOWN=255
 
-# The newest history file of this instance.
-for newest in pg_wal/????????.history; do :; done
+find_newest_history
 
 ask_primary() {
     PGCONNECT_TIMEOUT=5 psql -XwAt -d "$primary replication=true" -c "$1"
@@ -142,7 +141,8 @@ prefers_own() {
 
 # pg_rewind asks for WAL of this instance that it has archived and removed, also from after the fork.
 if [ -n "${IS_REWIND:-}" ]; then
-    exec pgbackrest --stanza=multigres --config="$BACKUP_SETTINGS" --no-archive-async --log-level-console=warn archive-get "$1" "$2"
+    get_archived "$1" "$2"
+    exit
 fi
 
 if [ -f backup_label ] && ! is_rewound; then
