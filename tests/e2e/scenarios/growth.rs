@@ -21,6 +21,16 @@ const LOAD: &str = "do $$ begin for round in 1..150 loop
 /// Longer than the operator waits for an instance that does not start.
 const FULL: Duration = Duration::from_secs(90);
 
+/// Takes the space that PostgreSQL frees, as when a restartpoint removes WAL.
+async fn keep_full(cluster: &Cluster, pods: &[String]) {
+    loop {
+        sleep(Duration::from_secs(2)).await;
+        for pod in pods {
+            drop(cluster.exec(pod, &["sh", "-c", "cat /dev/zero >>/data/filler"]).await);
+        }
+    }
+}
+
 /// A client writes three times their first size. Then all volumes fill up at their limit, until that is raised.
 pub async fn volumes_grow_before_they_fill(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
@@ -68,10 +78,6 @@ pub async fn volumes_grow_before_they_fill(bench: &mut Bench) -> anyhow::Result<
         let began = Instant::now();
         while began.elapsed() < FULL {
             sleep(Duration::from_secs(5)).await;
-            // A restartpoint may remove WAL.
-            for pod in &pods {
-                drop(cluster.exec(pod, &["sh", "-c", "cat /dev/zero >>/data/filler"]).await);
-            }
             ensure!(untouched(&before, &cluster.see().await?, false).is_empty(), "a pod was replaced");
         }
         ensure!(is_named(&cluster.see().await?), "the status no longer names the volumes");
@@ -80,6 +86,7 @@ pub async fn volumes_grow_before_they_fill(bench: &mut Bench) -> anyhow::Result<
     tokio::select! {
         stayed = stays => stayed?,
         () = use_up_wal(&cluster, &leader) => {}
+        () = keep_full(&cluster, &pods) => {}
     }
     cluster.change(&[(&at_limit, "growUpTo: 2900Mi")]).await?;
     have_room(&cluster, "2900Mi").await?;
