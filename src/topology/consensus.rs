@@ -190,7 +190,8 @@ impl Access {
     }
 
     /// Makes a standby discard the WAL that its primary does not have. Returns when this is done, which may take long.
-    pub async fn rewind_pooler(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<(), Error> {
+    /// The result is false if nothing was discarded.
+    pub async fn rewind_pooler(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<bool, Error> {
         let pooler = &Id::from(pooler);
         let poolers = observe_poolers(self, shard).await?;
         let leader = leader_of(&poolers)?;

@@ -18,13 +18,13 @@ const REWIND_TO_SOURCE: &str = "/consensus.MultiPoolerConsensus/RewindToSource";
 pub const REWIND: Duration = Duration::from_mins(30);
 
 /// Makes a pooler discard the WAL that its primary does not have. PostgreSQL is stopped in the meantime, and only
-/// restarted if there is nothing to discard. Poolers of later versions, which rewind themselves, refuse the call as
-/// unimplemented.
-pub async fn rewind(pooler: &Pooler, primary: &MultiPooler) -> Result<(), Error> {
+/// restarted if there is nothing to discard. The result is then false. Poolers of later versions, which rewind themselves,
+/// refuse the call as unimplemented.
+pub async fn rewind(pooler: &Pooler, primary: &MultiPooler) -> Result<bool, Error> {
     let request = RewindToSourceRequest { source: Some(primary.clone()) };
     let response: RewindToSourceResponse = pooler.peer()?.call(REWIND_TO_SOURCE, request, REWIND).await?;
     if response.success {
-        return Ok(());
+        return Ok(response.rewind_performed);
     }
     Err(Error::Invalid { what: format!("the rewind of {}", pooler.pod()), why: response.error_message })
 }
@@ -56,9 +56,10 @@ mod tests {
     #[tokio::test]
     async fn a_rewind_request_names_the_primary() {
         let primary = MultiPooler { hostname: "a-0.ns".to_owned(), ..MultiPooler::default() };
-        let rewound = |success: bool| RewindToSourceResponse { success, error_message: "why".to_owned() };
-        for success in [true, false] {
-            let (expected, answer) = (primary.clone(), rewound(success).encode_to_vec());
+        for (success, rewind_performed) in [(true, true), (true, false), (false, false)] {
+            let answer =
+                RewindToSourceResponse { success, error_message: "why".to_owned(), rewind_performed };
+            let (expected, answer) = (primary.clone(), answer.encode_to_vec());
             let method = post(async move |request: Bytes| {
                 // Skip the five bytes of gRPC's frame header.
                 let request = RewindToSourceRequest::decode(&request[5..]).unwrap();
@@ -66,9 +67,8 @@ mod tests {
                 reply(&answer)
             });
             let pooler = serve(Router::new().route(REWIND_TO_SOURCE, method)).await;
-            let error = rewind(&pooler, &primary).await.err().map(|error| error.to_string());
-            assert_eq!(error.is_none(), success);
-            assert!(error.is_none_or(|error| error.contains("why")));
+            let result = rewind(&pooler, &primary).await.map_err(|error| error.to_string().contains("why"));
+            assert_eq!(result, if success { Ok(rewind_performed) } else { Err(true) });
         }
         let later = serve(Router::new().fallback(async || refusal(Code::Unimplemented, ""))).await;
         assert!(rewind(&later, &primary).await.unwrap_err().is_unimplemented());

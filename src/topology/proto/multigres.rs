@@ -402,6 +402,8 @@ pub struct RewindToSourceResponse {
     pub success: bool,
     #[prost(string, tag = "2")]
     pub error_message: ::prost::alloc::string::String,
+    #[prost(bool, tag = "3")]
+    pub rewind_performed: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ExecuteQueryRequest {

@@ -253,9 +253,10 @@ impl Actor<'_> {
             cx.memory.with(&shard, |known| known.planner.note_rewind(&uid, is_supported, cx.clock.moment()));
             drop(running);
             match result {
-                Ok(()) => {
+                Ok(has_discarded) => {
                     cx.metrics.repaired(RepairKind::Rewound);
-                    let note = format!("Pod {pod} did not follow the primary and was rewound to it");
+                    let repair = if has_discarded { "rewound to it" } else { "restarted without a rewind" };
+                    let note = format!("Pod {pod} did not follow the primary and was {repair}");
                     cx.events.of_pod(&shard, &pod, EventReason::InstanceRewound, note).await;
                 }
                 Err(error) if is_supported => {
