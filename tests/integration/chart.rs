@@ -57,6 +57,13 @@ async fn the_chart_can_be_installed_upgraded_rolled_back_and_removed() {
     assert_eq!(replicas(&control_plane).await, "3");
     let get = [&["get"], &webhooks[..], &["-o", "jsonpath={.webhooks[0].clientConfig.caBundle}"]].concat();
     assert_eq!(kubectl.must(get).await.unwrap(), "Cg==");
+    // The command of UPGRADING.md changes the image, and keeps the other values.
+    helm.must(with(&["upgrade"], &["--reset-then-reuse-values", "--set-string", "image.tag=1234567"]))
+        .await
+        .unwrap();
+    let image = "jsonpath={.spec.replicas} {.spec.template.spec.containers[0].image}";
+    let get = ["-n", NAMESPACE, "get", "deployment", "multigres-operator", "-o", image];
+    assert_eq!(kubectl.must(get).await.unwrap(), "3 multigres-operator:1234567");
     helm.must(["rollback", "multigres-operator", "1", "--namespace", NAMESPACE]).await.unwrap();
     assert_eq!(replicas(&control_plane).await, "2");
     helm.must(["uninstall", "multigres-operator", "--namespace", NAMESPACE]).await.unwrap();

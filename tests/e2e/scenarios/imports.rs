@@ -253,6 +253,9 @@ pub async fn a_plain_postgresql_moves_under_pgbench(bench: &mut Bench) -> anyhow
     };
     let import = async {
         target.reach("Following").await?;
+        // The command of docs/cloudnativepg.md.
+        let follows = "--for=jsonpath={.status.databases.users_db.import.step}=Following";
+        target.kubectl(&["wait", follows, "multigrescluster", target.name, "--timeout=1m"]).await?;
         fields["importFrom"]["cutover"] = json!(true);
         target.apply(&fields).await?;
         target.first_write().await
