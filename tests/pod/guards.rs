@@ -8,7 +8,7 @@ use super::{run, table};
 
 /// The only programs on the path of a guard.
 const PROGRAMS: &str = "cat chmod cmp cp cut date flock grep initdb ls mkdir mktemp mv od paste pg_controldata pg_ctl pg_isready \
-    pg_rewind pg_waldump pgbackrest postgres psql rm sed sh sha1sum sleep sort stat sync tail tee timeout touch truncate uname uniq";
+    pg_rewind pg_waldump pgbackrest postgres psql rm sed sh sha1sum sleep sort stat sync tail tee timeout touch truncate uname uniq xargs";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -71,7 +71,7 @@
 - name: no segment is skipped whose records the archive lacks
   setup: |
     install archive_wal.sh archive_wal.sh; echo own >pg_wal/000000010000000000000003; printf '1\t0/9000100\n' >pg_wal/00000002.history
-    stub pgbackrest 'case $* in *archive-get*) echo owl >"$6" ;; *) exit 45 ;; esac'; stub pg_waldump :
+    stub pgbackrest 'case $* in *archive-get*) echo owl >"$7" ;; *) exit 45 ;; esac'; stub pg_waldump :
   danger: stub pg_waldump 'echo rmgr:'
   call: archive_wal.sh pg_wal/000000010000000000000003 pgbackrest
   has_acted: test $? = 0
