@@ -42,7 +42,7 @@ pub enum EventReason {
     HandoverFailed,
     /// Another instance became the primary.
     PrimaryChanged,
-    /// An instance did not follow the primary, and was rewound with `pg_rewind`.
+    /// An instance did not follow the primary, and was rewound with `pg_rewind`, or only restarted if that discarded nothing.
     InstanceRewound,
     /// A rewind discarded WAL that the primary does not have. The message says where it is kept.
     WalDiscarded,
