@@ -137,8 +137,9 @@ pub fn follow(
     });
     let reload =
         wanted.map(|wanted| reload::progress(shard, cx, state, wanted, &answers)).unwrap_or_default();
+    let current = || settings::current(&answers, &state.roles);
     let is_hurried = reload.is_imminent
-        || answers.values().any(|answer| answer.is_primary && answer.awaits_standby)
+        || current().any(|(_, answer)| answer.is_primary && answer.awaits_standby)
         || (may_grow && space::fills_quickly(shard, cx, state.now));
     // The first backup of a shard is made before its tables exist.
     let has_begun = state.roles.primary.is_some() || state.roles.promised > Some(0);
@@ -153,7 +154,7 @@ pub fn follow(
             cx.memory.tasks.spawn(run(shard.clone(), cx.clone(), state.roles.clone(), wanted.cloned()));
         }
     });
-    let faults = answers.iter().filter_map(|(pod, answer)| settings::fault(pod, answer));
+    let faults = current().filter_map(|(pod, answer)| settings::fault(pod, answer));
     let refusing = cx.memory.with(shard, |known| known.inspection.refusing(state).map(refusal));
     let figures = recent_figures(shard, cx, state);
     let before = shard.status.as_ref().map_or(&[][..], |status| &status.conditions);

@@ -12,7 +12,19 @@ use super::Inspector;
 use crate::controllers::shard::backups;
 use crate::events::EventReason;
 use crate::status::{ConditionState, Trouble};
-use crate::topology::{Error, Inspection, PoolerId};
+use crate::topology::{Error, Inspection, PoolerId, Roles};
+
+/// The answers of the servers that still run as they did. A pod keeps its last answer through a recovery or a rewind, and a
+/// fault in that answer would hide the progress of the step.
+pub fn current<'a>(
+    answers: &'a BTreeMap<String, Inspection>,
+    roles: &'a Roles,
+) -> impl Iterator<Item = (&'a String, &'a Inspection)> {
+    answers.iter().filter(|&(pod, answer)| {
+        let is_replaced = answer.is_primary && roles.primary.as_ref().is_some_and(|primary| primary != pod);
+        !is_replaced && roles.members.get(pod).is_none_or(|member| !member.stopped)
+    })
+}
 
 /// The problem of an instance that refuses clients, or does not replay or archive WAL.
 pub fn fault(pod: &str, answer: &Inspection) -> Option<Trouble> {
@@ -127,4 +139,34 @@ pub async fn repair(
         cx.events.warning(*shard, EventReason::SlotDropped, note).await;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use multigres_planner::roles::PoolerState;
+
+    use super::*;
+
+    #[test]
+    fn a_fault_ends_with_the_server_that_had_it() {
+        let [mut waiting, mut paused, unarchived] = <[Inspection; 3]>::default();
+        (waiting.is_archiving, waiting.is_primary, waiting.awaits_standby) = (true, true, true);
+        (paused.is_archiving, paused.is_paused) = (true, true);
+        for (answer, primary, stopped, is_reported) in [
+            (&waiting, Some("a"), false, true),
+            (&waiting, None, false, true),
+            (&waiting, Some("b"), false, false),
+            (&waiting, None, true, false),
+            (&paused, Some("b"), false, true),
+            (&paused, Some("b"), true, false),
+            (&unarchived, Some("b"), false, true),
+            (&unarchived, Some("b"), true, false),
+        ] {
+            let members = [("a".to_owned(), PoolerState { stopped, ..PoolerState::default() })].into();
+            let roles = Roles { primary: primary.map(str::to_owned), members, ..Roles::default() };
+            let answers = [("a".to_owned(), answer.clone())].into();
+            let has_fault = current(&answers, &roles).any(|(pod, answer)| fault(pod, answer).is_some());
+            assert_eq!(has_fault, is_reported, "{primary:?}, stopped: {stopped}, {answer:?}");
+        }
+    }
 }
