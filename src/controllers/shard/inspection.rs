@@ -137,9 +137,10 @@ pub fn follow(
     });
     let reload =
         wanted.map(|wanted| reload::progress(shard, cx, state, wanted, &answers)).unwrap_or_default();
-    let current = || settings::current(&answers, &state.roles);
+    let overridden = settings::overridden(shard, &answers);
+    let current = settings::current(answers, &state.roles);
     let is_hurried = reload.is_imminent
-        || current().any(|(_, answer)| answer.is_primary && answer.awaits_standby)
+        || current.values().any(|answer| answer.is_primary && answer.awaits_standby)
         || (may_grow && space::fills_quickly(shard, cx, state.now));
     // The first backup of a shard is made before its tables exist.
     let has_begun = state.roles.primary.is_some() || state.roles.promised > Some(0);
@@ -154,19 +155,19 @@ pub fn follow(
             cx.memory.tasks.spawn(run(shard.clone(), cx.clone(), state.roles.clone(), wanted.cloned()));
         }
     });
-    let faults = current().filter_map(|(pod, answer)| settings::fault(pod, answer));
+    let faults = current.iter().filter_map(|(pod, answer)| settings::fault(pod, answer));
     let refusing = cx.memory.with(shard, |known| known.inspection.refusing(state).map(refusal));
     let figures = recent_figures(shard, cx, state);
     let before = shard.status.as_ref().map_or(&[][..], |status| &status.conditions);
     Findings {
         health: health::conditions(&figures, before)
             .into_iter()
-            .chain(settings::read_only(&answers))
+            .chain(settings::read_only(&current))
             .collect(),
         wraparound: health::wraparound(&figures),
         troubles: lost.into_iter().chain(faults).chain(refusing).chain(reload.refusal.clone()).collect(),
-        overridden: settings::overridden(shard, &answers),
-        subscriptions: settings::subscriptions_at_risk(shard, &answers),
+        overridden,
+        subscriptions: settings::subscriptions_at_risk(shard, &current),
         reload,
         is_hurried,
     }

@@ -165,6 +165,35 @@ async fn a_condition_names_asynchronous_subscriptions_until_they_are_corrected()
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_last_answer_of_a_stopped_server_leaves_the_status() {
+    for (changes, said) in [
+        (json!({"is_primary": true, "asynchronous_subscriptions": ["feed"]}), "SubscriptionsAtRisk"),
+        (json!({"is_primary": true, "read_only_databases": ["app"]}), "ReadOnlyByDefault"),
+        (json!({"is_archiving": false}), "without archive_mode"),
+    ] {
+        let (server, instances, spec) = create_shard(REVISION_7);
+        let status =
+            || server.get("multishards", "shop", &spec.names().name()).unwrap()["status"].to_string();
+        let steps = async {
+            instances.state.lock().finding = Some(answer_with(&changes));
+            sleep(SETTLING).await;
+            assert!(status().contains(said), "{}", status());
+            {
+                let mut state = instances.state.lock();
+                let former = state.roles.primary.clone().unwrap();
+                let next = state.roles.members.keys().find(|pod| **pod != former).unwrap().clone();
+                state.promote(&next, 2);
+                state.roles.members.get_mut(&former).unwrap().stopped = true;
+                state.finding = Some(answer(&[]));
+            }
+            sleep(SETTLING).await;
+            assert!(!status().contains(said), "{}", status());
+        };
+        run(&server, &instances, steps).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_primary_that_refuses_clients_serves_no_writes() {
     let (server, instances, spec) = create_shard(REVISION_7);
     let steps = async {

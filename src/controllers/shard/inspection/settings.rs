@@ -16,14 +16,12 @@ use crate::topology::{Error, Inspection, PoolerId, Roles};
 
 /// The answers of the servers that still run as they did. A pod keeps its last answer through a recovery or a rewind, and a
 /// fault in that answer would hide the progress of the step.
-pub fn current<'a>(
-    answers: &'a BTreeMap<String, Inspection>,
-    roles: &'a Roles,
-) -> impl Iterator<Item = (&'a String, &'a Inspection)> {
-    answers.iter().filter(|&(pod, answer)| {
+pub fn current(mut answers: BTreeMap<String, Inspection>, roles: &Roles) -> BTreeMap<String, Inspection> {
+    answers.retain(|pod, answer| {
         let is_replaced = answer.is_primary && roles.primary.as_ref().is_some_and(|primary| primary != pod);
         !is_replaced && roles.members.get(pod).is_none_or(|member| !member.stopped)
-    })
+    });
+    answers
 }
 
 /// The problem of an instance that refuses clients, or does not replay or archive WAL.
@@ -165,7 +163,7 @@ mod tests {
             let members = [("a".to_owned(), PoolerState { stopped, ..PoolerState::default() })].into();
             let roles = Roles { primary: primary.map(str::to_owned), members, ..Roles::default() };
             let answers = [("a".to_owned(), answer.clone())].into();
-            let has_fault = current(&answers, &roles).any(|(pod, answer)| fault(pod, answer).is_some());
+            let has_fault = current(answers, &roles).iter().any(|(pod, answer)| fault(pod, answer).is_some());
             assert_eq!(has_fault, is_reported, "{primary:?}, stopped: {stopped}, {answer:?}");
         }
     }
