@@ -5,7 +5,7 @@ pub const FIRST: i32 = 1;
 /// Newest revision, which new clusters get.
 pub const NEWEST: i32 = REVISION_9;
 
-/// The revisions after the first. [`Feature::since`] says what each adds.
+/// The revisions after the first. [`Feature::since`] and [`Addition`] say what each adds.
 pub const REVISION_2: i32 = 2;
 /// See [`REVISION_2`].
 pub const REVISION_3: i32 = 3;
@@ -22,7 +22,7 @@ pub const REVISION_8: i32 = 8;
 /// See [`REVISION_2`].
 pub const REVISION_9: i32 = 9;
 
-/// A property of the pod templates that older revisions lack.
+/// A property of the pod templates that one of the revisions 2 to 8 adds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Feature {
@@ -130,12 +130,6 @@ pub enum Feature {
     CopiedPgctld,
     /// A database can come back from its own backups, which may be encrypted, and its superuser can get a new password.
     Disasters,
-    /// Voters spread over the nodes without regard to readers.
-    VoterSpread,
-    /// A cluster with only the needed components has one orchestrator by default, because the operator elects.
-    OneOrchestrator,
-    /// The members of etcd wake up less often.
-    CalmEtcd,
 }
 
 impl Feature {
@@ -188,12 +182,31 @@ impl Feature {
             | Self::BackupServer
             | Self::CopiedPgctld
             | Self::Disasters => REVISION_8,
-            Self::VoterSpread | Self::OneOrchestrator | Self::CalmEtcd => REVISION_9,
         }
     }
 
     /// True if a value of `workloadRevision` has the feature.
     pub fn is_in(self, revision: Option<i32>) -> bool {
-        revision.unwrap_or(FIRST) >= self.since()
+        Addition(self.since()).is_in(revision)
+    }
+}
+
+/// A property of the pod templates that a later revision adds. These are constants, because a released enum gets no new variants.
+#[derive(Clone, Copy, Debug)]
+pub struct Addition(i32);
+
+impl Addition {
+    /// Voters spread over the nodes without regard to readers.
+    pub const VOTER_SPREAD: Self = Self(REVISION_9);
+    /// A cluster with only the needed components has one orchestrator by default, because the operator elects.
+    pub const ONE_ORCHESTRATOR: Self = Self(REVISION_9);
+    /// The members of etcd wake up less often.
+    pub const CALM_ETCD: Self = Self(REVISION_9);
+    /// An orchestrator that repairs a standby never stops it for a rewind.
+    pub const GENTLE_REPAIRS: Self = Self(REVISION_9);
+
+    /// True if a value of `workloadRevision` has the property.
+    pub fn is_in(self, revision: Option<i32>) -> bool {
+        revision.unwrap_or(FIRST) >= self.0
     }
 }

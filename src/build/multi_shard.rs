@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
-use multigres_crds::revision::Feature;
+use multigres_crds::revision::{Addition, Feature};
 use multigres_crds::v1alpha1::{AccessMode, MultiShard, MultiShardSpec, MultiShardStatus, ShardPool};
 
 use super::instance::pooler::{self, Pooler};
@@ -222,10 +222,10 @@ impl<'a> PoolBuilder<'a> {
             labels.insert(labels::REPOSITORY.to_owned(), server);
         }
         // Otherwise, a node with a reader is as full as one with a voter, and two voters end up on one node.
-        if shard.pods.has(Feature::VoterSpread) && shard.has_readers_in(self.spec) {
+        if Addition::VOTER_SPREAD.is_in(shard.pods.workload_revision) && shard.has_readers_in(self.spec) {
             let labels = template.metadata.get_or_insert_default().labels.get_or_insert_default();
             labels.insert(labels::READ_ONLY.to_owned(), "true".to_owned());
-        } else if shard.pods.has(Feature::VoterSpread) {
+        } else if Addition::VOTER_SPREAD.is_in(shard.pods.workload_revision) {
             spread_without(template.spec.get_or_insert_default(), labels::READ_ONLY);
         }
         if shares_a_node(shard) {

@@ -8,7 +8,7 @@ use multigres_crds::defaults::{ETCD_CLIENT_PORT, ETCD_PEER_PORT};
 use multigres_crds::labels::{INTERNAL_TLS, Labels};
 use multigres_crds::names;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::revision::Feature;
+use multigres_crds::revision::Addition;
 use multigres_crds::v1alpha1::{ReadSecret, TopoServer, TopoServerSpec};
 use multigres_planner::etcd::{Bootstrap, INITIAL_CLUSTER, INITIAL_CLUSTER_STATE, Peer};
 
@@ -149,7 +149,8 @@ impl<'a> EtcdBuilder<'a> {
     fn container(&self) -> Container {
         let args = self.args();
         // A topology is far too small to keep a core busy. Further threads would only wake each other.
-        let threads = self.spec.pods.has(Feature::CalmEtcd).then(|| env("GOMAXPROCS", "1"));
+        let threads =
+            Addition::CALM_ETCD.is_in(self.spec.pods.workload_revision).then(|| env("GOMAXPROCS", "1"));
         let container = with_read_only_root(Container {
             command: Some(vec!["etcd".to_owned()]),
             env: Some(variables(&args).into_iter().chain(self.settings_variables()).chain(threads).collect()),
@@ -209,7 +210,7 @@ impl<'a> EtcdBuilder<'a> {
             "--auto-compaction-mode=periodic".to_owned(),
             "--auto-compaction-retention=1h".to_owned(),
         ]);
-        if self.spec.pods.has(Feature::CalmEtcd) {
+        if Addition::CALM_ETCD.is_in(self.spec.pods.workload_revision) {
             // Heartbeats between the members are most of the work of an idle etcd. It needs five in an election timeout.
             args.extend(["--heartbeat-interval=300", "--election-timeout=1500"].map(str::to_owned));
         }

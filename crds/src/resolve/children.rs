@@ -12,7 +12,7 @@ use super::topology::{CellEtcd, cell_etcds, cell_root, global_topology, internal
 use super::units::{UnitSource, in_root, is_own_root_empty, own_databases, reader_cells, units};
 use crate::kind::ChildKind;
 use crate::labels::{Component, Labels};
-use crate::revision::Feature;
+use crate::revision::{Addition, Feature};
 use crate::v1alpha1::*;
 use crate::{address, defaults, names, revision};
 
@@ -82,7 +82,7 @@ pub fn is_managed(flag: Option<bool>) -> bool {
 /// Number of orchestrators of a topology root in each cell.
 pub fn orchestrators_per_cell(spec: &MultigresClusterSpec) -> i32 {
     let written = spec.orchestrator.as_ref().and_then(|section| section.spec.as_ref()?.replicas);
-    let is_light = Feature::OneOrchestrator.is_in(spec.workload_revision)
+    let is_light = Addition::ONE_ORCHESTRATOR.is_in(spec.workload_revision)
         && spec.databases.as_ref().is_some_and(|it| it.only_needed_components == Some(true));
     let has_spare = spec.cells.templates.len() == 1
         && Feature::SpareOrchestrator.is_in(spec.workload_revision)

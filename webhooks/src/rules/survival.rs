@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{orchestrators_per_cell, section_is_managed};
-use multigres_crds::revision::Feature;
+use multigres_crds::revision::Addition;
 use multigres_crds::v1alpha1::{DurabilityPolicy, PoolType};
 
 use crate::document::path::Path;
@@ -76,7 +76,7 @@ fn loss_of_a_node(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let is_written =
         spec.orchestrator.as_ref().is_some_and(|it| it.spec.as_ref().is_some_and(|it| it.replicas.is_some()));
     if spec.cells.templates.len() == 1
-        && (is_written || !Feature::OneOrchestrator.is_in(spec.workload_revision))
+        && (is_written || !Addition::ONE_ORCHESTRATOR.is_in(spec.workload_revision))
         && holds_elections(&cx.new)
         && section_is_managed(spec, ChildKind::MultiOrch)
         && cx.new.knows(&Path::new("spec.orchestrator"))
