@@ -7,7 +7,7 @@ use std::time::Duration;
 pub const RESTART: Duration = Duration::from_secs(5);
 /// Time without writes after which no restart is awaited, so that the operator stays ahead of the orchestrators.
 pub const OVERDUE: Duration = Duration::from_secs(10);
-/// Time for an orchestrator to finish its election. After 15 s, others rewind the standbys that it has recruited.
+/// Time for an orchestrator to finish its election. Before revision 9, others rewind its recruited standbys after 15 s.
 pub const RIVAL: Duration = Duration::from_secs(10);
 /// Longest duration of a promotion, including the first acknowledgment of a standby.
 pub const PROMOTION: Duration = Duration::from_secs(40);
@@ -35,7 +35,7 @@ pub const STEADY: Duration = Duration::from_secs(7);
 /// Time for which all pods must be ready before a step. Orchestrators and gateways check the instances every five
 /// seconds, and must know the current state.
 pub const FRESH: Duration = Duration::from_secs(10);
-/// Time in which an orchestrator adds a ready instance to the cohort.
+/// Time in which an orchestrator adds a ready instance to the cohort, unless it fails to repair another one.
 pub const JOINS_WITHIN: Duration = Duration::from_secs(45);
 /// Time without following after which an instance counts as lost. A slow instance follows again by then, or replays
 /// WAL from the archive.

@@ -3,7 +3,7 @@
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
 use kube::ResourceExt;
 use multigres_crds::labels::{self, Labels};
-use multigres_crds::revision::Feature;
+use multigres_crds::revision::{Addition, Feature};
 use multigres_crds::v1alpha1::{MultiOrch, MultiOrchSpec, OrchCell};
 
 use super::container::{ComponentContainer, with_read_only_root};
@@ -79,7 +79,8 @@ fn replicas(spec: &MultiOrchSpec, cell: &str) -> i32 {
 }
 
 /// The time for which an orchestrator leaves an election to the operator and to others: 30 s, and 10 s for each one before it
-/// in the order of the names. So none interrupts a handover for which the gateways still wait. The parts of a duration add up.
+/// in the order of the names. So none interrupts a handover for which the gateways still wait, unless a failed repair has used up
+/// that time. The parts of a duration add up.
 fn turn(spec: &MultiOrchSpec, cell: &str) -> String {
     let before: i64 =
         spec.cells.iter().filter(|other| other.name.as_str() < cell).map(|_| i64::from(spec.replicas)).sum();
@@ -95,8 +96,10 @@ fn pod<'a>(orch: &'a MultiOrch, cell: &'a OrchCell, labels: &'a Labels) -> Pod<'
     ];
     if spec.pods.has(Feature::OrchestratorTimeouts) {
         // A pooler sets up its own replication within 5 s. With a shorter timeout, multiorch would rewind about
-        // every third healthy replica.
-        args.push("--verify-replication-timeout=15s".to_owned());
+        // every third healthy replica. It even stops one that has become the primary meanwhile, unless the timeout outlasts
+        // the 45 s that it allows for the whole repair.
+        let timeout = if Addition::GENTLE_REPAIRS.is_in(spec.pods.workload_revision) { "60s" } else { "15s" };
+        args.push(format!("--verify-replication-timeout={timeout}"));
         // A primary that does not answer is replaced after this time, even if all standbys hear it. With a short one, an
         // orchestrator that was cut off replaces a healthy primary.
         let threshold = if spec.pods.has(Feature::FallbackElections) { "24h" } else { "10s" };

@@ -1,6 +1,6 @@
 //! The order of the times, including those in scripts and pod templates.
 
-use multigres_crds::revision::NEWEST;
+use multigres_crds::revision::{NEWEST, REVISION_8};
 use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_planner::times::*;
 
@@ -9,6 +9,8 @@ use crate::build::{Environment, Manifest, render};
 
 /// Time for which a pooler of Multigres v0.1.0 waits for a start or a promotion of PostgreSQL.
 const POOLER_WAITS: Duration = Duration::from_secs(30);
+/// Time after which an orchestrator of Multigres v0.1.0 gives up the repair of a standby.
+const ORCHESTRATOR_REPAIRS: Duration = Duration::from_secs(45);
 
 /// The seconds that follow the first occurrence of some words.
 fn after(text: &str, words: &str) -> Duration {
@@ -18,9 +20,13 @@ fn after(text: &str, words: &str) -> Duration {
 
 /// The same in the newest pod template of a program, as JSON.
 fn in_pod(program: &str, words: &str) -> Duration {
+    in_revision(NEWEST, program, words)
+}
+
+fn in_revision(revision: i32, program: &str, words: &str) -> Duration {
     let mut cluster: MultigresCluster =
         serde_saphyr::from_str(include_str!("../../tests/samples/proposal-cluster.yaml")).unwrap();
-    cluster.spec.workload_revision = Some(NEWEST);
+    cluster.spec.workload_revision = Some(revision);
     let manifests = render(&cluster, &Environment::default());
     let mut templates = manifests.iter().filter_map(Manifest::pod_template).map(ToString::to_string);
     after(&templates.find(|template| template.contains(&format!("/bin/{program}"))).expect(program), words)
@@ -36,10 +42,9 @@ fn the_times_of_a_shard_are_in_order() {
     let turn = in_pod("multiorch", "--leader-failover-grace-period-base=");
     ascending("the operator elects first", &[RESTART, OVERDUE, turn]);
     ascending("no election interrupts held statements", &[in_pod("multigateway", "--buffer-window="), turn]);
-    ascending(
-        "no recruited standby is rewound",
-        &[RIVAL, in_pod("multiorch", "--verify-replication-timeout=")],
-    );
+    let verify = |revision| in_revision(revision, "multiorch", "--verify-replication-timeout=");
+    ascending("no recruited standby is rewound", &[RIVAL, verify(REVISION_8)]);
+    ascending("a repair ends before it stops an instance", &[ORCHESTRATOR_REPAIRS, verify(NEWEST)]);
     ascending("a promotion can end", &[POOLER_WAITS, PROMOTION, PROMOTION_TIMEOUT]);
     ascending("milder remedies come first", &[ABANDONED_AFTER, REPLACE_AFTER, DIVERGED_AFTER]);
     ascending("a rewound instance gets its WAL", &[SWITCH_INTERVAL, POOLER_WAITS]);

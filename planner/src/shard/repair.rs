@@ -264,7 +264,7 @@ pub(super) fn of_deadlocked(shard: &ShardState, facts: &Facts, memory: &ShardMem
     Some(Action::end(pod, Cause::Deadlocked))
 }
 
-/// The hung primary, if it is due. It ends before the election, because an orchestrator that still reaches it would try to rewind
+/// The hung primary, if it is due. It ends before the election, because an orchestrator that still reaches it would try to repair
 /// its successor. If the others cannot take over, a restart helps less, so its disk gets more time.
 fn hung<'s>(shard: &'s ShardState, facts: &Facts, memory: &ShardMemory) -> Option<&'s Pod> {
     let pod = shard.pods.iter().find(|pod| facts.hung.as_ref() == Some(&pod.uid) && !pod.terminating)?;

@@ -261,6 +261,8 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(backups::a_failing_archive_is_reported, "WAL cannot be archived"),
     scenario!(certificates::certificates_are_renewed_automatically, "Certificates between instances expire"),
     scenario!(stranded::a_stranded_standby_follows_again, "An unfinished election strands a standby"),
+    scenario!(stranded::a_failed_repair_stops_no_instance, "An orchestrator fails to repair a standby"),
+    scenario!(stranded::stranded_standbys_keep_their_promise, "Both standbys are stranded under writes"),
     scenario!(
         stranded::a_primary_with_only_stranded_standbys_is_replaced,
         "An unfinished election strands all standbys"

@@ -2,8 +2,10 @@
 
 use std::time::{Duration, Instant, SystemTime};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
+use futures::future::try_join_all;
 use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::jiff;
 use kube::ResourceExt;
 use kube::api::{Api, ListParams};
 use multigres_crds::labels;
@@ -17,8 +19,11 @@ use tonic::client::Grpc;
 use tonic::transport::Endpoint;
 use tonic_prost::ProstCodec;
 
+use super::elections::faults::Step::{Pause, Unpause, Wait, Writes};
+use super::elections::faults::Voter::{First, Second};
+use super::elections::faults::{ORCHESTRATORS, Trial, Voter};
 use crate::bench::{Bench, delete_namespace, two_cells};
-use crate::cluster::{INTERVAL, Manifest, PATIENCE};
+use crate::cluster::{INTERVAL, Manifest, PATIENCE, patiently};
 use crate::consensus::Consensus;
 use crate::episode::Episode;
 use crate::idle;
@@ -74,10 +79,6 @@ struct RecruitResponse {}
 
 /// An orchestrator recruits a standby for the next term, and does nothing more. The other standby still
 /// acknowledges writes, and the operator makes the first one follow again.
-///
-/// The test strands only one standby: if all of them are recruited while a client writes, Multigres v0.1.0 may lose
-/// an acknowledged write. Its orchestrators rewind a recruited standby, which then acknowledges writes of the old
-/// leader despite its promise.
 pub async fn a_stranded_standby_follows_again(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, node) = bench.cluster().await?;
     let standby = cluster.see().await?.standby().context("there is a standby")?;
@@ -100,6 +101,51 @@ pub async fn a_stranded_standby_follows_again(bench: &mut Bench) -> anyhow::Resu
     cluster.copied_to(&standby).await?;
     // The standby keeps its promise, so a handover needs a later term.
     super::handover::switch_in_turns(cluster, 1).await
+}
+
+/// An orchestrator repairs a recruited standby in vain. If it then stopped PostgreSQL for a rewind, it would also stop one that
+/// has won its election in the meantime.
+pub async fn a_failed_repair_stops_no_instance(bench: &mut Bench) -> anyhow::Result<()> {
+    const STARTED: &str = "select pg_postmaster_start_time()";
+    let trial = Trial::begin(bench, "an orchestrator fails to repair a standby").await?;
+    let (cluster, started) = (trial.cluster, trial.sql(First, STARTED).await?);
+    strand_beyond_a_repair(&trial, &[First]).await?;
+    let now = trial.sql(First, STARTED).await;
+    trial.end_after(&[]).await?;
+    ensure!(
+        now.as_ref().is_ok_and(|now| *now == started),
+        "PostgreSQL started at {started}, then at {now:?}"
+    );
+    // A new term ends the promise, which would refuse the recruitment of the next scenario.
+    super::handover::switch_in_turns(cluster, 1).await
+}
+
+/// Both standbys are recruited while a client writes. No repair lets one of them acknowledge a write of the former term.
+pub async fn stranded_standbys_keep_their_promise(bench: &mut Bench) -> anyhow::Result<()> {
+    const STREAMS: &str = "select count(*) from pg_stat_wal_receiver";
+    let trial = Trial::begin(bench, "both standbys are stranded while a client writes").await?;
+    strand_beyond_a_repair(&trial, &[First, Second]).await?;
+    let receivers = [trial.sql(First, STREAMS).await, trial.sql(Second, STREAMS).await];
+    trial.end_after(&[Unpause, Writes]).await?;
+    ensure!(receivers.iter().all(|it| it.as_ref().is_ok_and(|it| it == "0")), "WAL receivers: {receivers:?}");
+    Ok(())
+}
+
+/// Pauses the cluster, recruits standbys, and waits until an orchestrator has given up on one and had the time to restart it.
+async fn strand_beyond_a_repair(trial: &Trial<'_>, standbys: &[Voter]) -> anyhow::Result<()> {
+    let cluster = trial.cluster;
+    trial.run(&[Pause]).await?;
+    let rule = Consensus::ask(cluster).await?.number;
+    let since = format!("--since-time={}", jiff::Timestamp::now());
+    let strand = |&voter| recruit(trial.node, &cluster.report, &cluster.manifest, trial.pod(voter), rule);
+    try_join_all(standbys.iter().map(strand)).await?;
+    patiently(|| async {
+        let log = cluster.kubectl(&["logs", "-l", ORCHESTRATORS, "--tail=-1", &since]).await?;
+        ensure!(log.contains("replication did not start"), "no repair has failed");
+        Ok(())
+    })
+    .await?;
+    trial.run(&[Wait(Duration::from_secs(10))]).await
 }
 
 /// All standbys are recruited for an election that never ends. No standby then acknowledges writes, and the

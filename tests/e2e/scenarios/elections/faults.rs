@@ -47,7 +47,8 @@ const FIREWALL: &str = r#"for n in /var/run/netns/*; do
 done; exit 1"#;
 const STANDBY_NAME: &str =
     "select substring(current_setting('primary_conninfo') from 'application_name=''?([^ '']+)')";
-const ORCHESTRATORS: &str = "multigres.com/component in (multiorch, unitorch)";
+/// Selects the pods of all orchestrators.
+pub const ORCHESTRATORS: &str = "multigres.com/component in (multiorch, unitorch)";
 
 /// Statements that fill the table `bulk` anew, with rows of a kilobyte.
 pub fn bulk(rows: u32) -> String {
