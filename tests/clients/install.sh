@@ -12,11 +12,11 @@ for part; do
   case $part in
     python)
       python3 -m venv "$dir/venv"
-      "$dir/venv/bin/pip" install -q 'django~=5.2.0' 'sqlalchemy[asyncio]==2.1.9' alembic==1.20.1 asyncpg==0.32.0 \
-        'psycopg[binary]==3.3.9' psycopg2-binary==2.9.13 ;;
+      "$dir/venv/bin/pip" install -q 'django~=6.1.0' 'sqlalchemy[asyncio]==2.1.11' alembic==1.21.0 asyncpg==0.32.0 \
+        'psycopg[binary]==3.3.11' psycopg2-binary==2.9.13 ;;
     node)
       npm install --prefix "$dir/node" --no-audit --no-fund --ignore-scripts --loglevel=error \
-        pg@8 knex@3 sequelize@6 postgres@3 pg-boss@10 node-pg-migrate@7 ;;
+        pg@8 knex@3 sequelize@6 postgres@4 pg-boss@12 node-pg-migrate@9 ;;
     java)
       mkdir -p "$dir/java"; cp "$here/java/pom.xml" "$dir/java/"
       mvn -q -B -f "$dir/java/pom.xml" dependency:copy-dependencies -DoutputDirectory="$dir/java/lib"
@@ -24,7 +24,7 @@ for part; do
     go)
       mkdir -p "$dir/go"; cp "$here/go/main.go" "$dir/go/"
       (cd "$dir/go"; [ -f go.mod ] || go mod init clients
-       go get github.com/jackc/pgx/v5@v5.13.0; go mod tidy; CGO_ENABLED=0 go build -p 1 -o clients .) ;;
+       go get github.com/jackc/pgx/v5@v5.14.1; go mod tidy; CGO_ENABLED=0 go build -p 1 -o clients .) ;;
     gitea) micromamba create -q -y -p "$dir/gitea" -c conda-forge gitea=1.25.5 ;;
     *) echo "unknown part $part" >&2; exit 2 ;;
   esac
