@@ -39,6 +39,10 @@ async fn loaded<'a>(bench: &'a mut Bench, what: &str) -> anyhow::Result<Trial<'a
 async fn loaded_with<'a>(bench: &'a mut Bench, what: &str, rows: u32) -> anyhow::Result<Trial<'a>> {
     const ARCHIVED: &str = "select count(*) = 0 from pg_ls_archive_statusdir() where name like '%.ready'";
     let trial = Trial::begin(bench, what).await?;
+    // The volumes have no room for the load and for the WAL that rewinds of other scenarios have kept.
+    for voter in VOTERS {
+        trial.cluster.shell_beside_postgres(trial.pod(voter), "rm -rf /data/rewound/*Z").await?;
+    }
     for statement in
         ["alter system set max_wal_size = '4GB'", "select pg_reload_conf()", "checkpoint", &bulk(rows)]
     {
