@@ -175,7 +175,9 @@ async fn write(client: usize, session: &Client, limit: Duration, record: &Mutex<
     let is_refusal = |code: &str| REFUSALS.iter().any(|refusal| code.starts_with(refusal));
     let outcome = match timeout(limit, column(session, &insert)).await {
         Ok(Ok(writer)) => Outcome::Acknowledged(writer.concat()),
-        Ok(Err(error)) if error.code().is_some_and(|code| is_refusal(code.code())) => Outcome::Refused,
+        Ok(Err(error)) if error.code().is_some_and(|code| is_refusal(code.code())) => {
+            Outcome::Refused(in_words(error).to_string())
+        }
         Ok(Err(_)) | Err(_) => Outcome::Unknown,
     };
     let is_acknowledged = matches!(outcome, Outcome::Acknowledged(_));

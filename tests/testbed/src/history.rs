@@ -25,8 +25,8 @@ pub struct Write {
 pub enum Outcome {
     /// The primary with this name has committed it. A server has a new name after each promotion.
     Acknowledged(String),
-    /// An answer said that it was not committed.
-    Refused,
+    /// This error said that it was not committed.
+    Refused(String),
     /// It may have been committed or not, for example after a timeout or a lost connection.
     Unknown,
 }
@@ -45,8 +45,10 @@ pub struct Read {
 pub enum Anomaly {
     /// A value was acknowledged before a read that lacks it.
     Lost(i64),
-    /// A read has a value that was refused, or that nobody has sent.
+    /// A read has a value that nobody has sent.
     Unwanted(i64),
+    /// A read has a value that was refused with this error.
+    Refused(i64, String),
     /// Each of two primaries has acknowledged a write that was sent after the other one had acknowledged one.
     TwoPrimaries(String, String),
 }
@@ -56,9 +58,13 @@ pub enum Anomaly {
 pub fn anomalies(writes: &[Write], read: &Read) -> BTreeSet<Anomaly> {
     let due = acknowledged(writes).filter(|(write, _)| write.ended < read.sent).map(|(write, _)| write.value);
     let lost = due.filter(|value| !read.values.contains(value)).map(Anomaly::Lost);
-    let possible = writes.iter().filter(|write| write.outcome != Outcome::Refused);
-    let possible: BTreeSet<i64> = possible.map(|write| write.value).collect();
-    let unwanted = read.values.difference(&possible).copied().map(Anomaly::Unwanted);
+    let outcomes: BTreeMap<i64, &Outcome> =
+        writes.iter().map(|write| (write.value, &write.outcome)).collect();
+    let unwanted = read.values.iter().filter_map(|&value| match outcomes.get(&value) {
+        None => Some(Anomaly::Unwanted(value)),
+        Some(Outcome::Refused(error)) => Some(Anomaly::Refused(value, error.clone())),
+        Some(Outcome::Acknowledged(_) | Outcome::Unknown) => None,
+    });
     lost.chain(unwanted).chain(rivals(writes)).collect()
 }
 
@@ -91,7 +97,7 @@ pub fn longest_pause(writes: &[Write], clients: &[usize], from: Instant, to: Ins
 fn acknowledged(writes: &[Write]) -> impl Iterator<Item = (&Write, &str)> {
     writes.iter().filter_map(|write| match &write.outcome {
         Outcome::Acknowledged(primary) => Some((write, primary.as_str())),
-        Outcome::Refused | Outcome::Unknown => None,
+        Outcome::Refused(_) | Outcome::Unknown => None,
     })
 }
 
@@ -130,12 +136,16 @@ mod tests {
 
     #[test]
     fn only_definite_answers_bind_a_read() {
-        let writes =
-            history(&[(0, 1, by("a")), (1, 2, Outcome::Refused), (2, 3, Outcome::Unknown), (9, 11, by("a"))]);
+        let writes = history(&[
+            (0, 1, by("a")),
+            (1, 2, Outcome::Refused("no".into())),
+            (2, 3, Outcome::Unknown),
+            (9, 11, by("a")),
+        ]);
         assert_eq!(found(&writes, &[0]), []);
         assert_eq!(found(&writes, &[0, 2, 3]), []);
         assert_eq!(found(&writes, &[2]), [Anomaly::Lost(0)]);
-        assert_eq!(found(&writes, &[0, 1, 7]), [Anomaly::Unwanted(1), Anomaly::Unwanted(7)]);
+        assert_eq!(found(&writes, &[0, 1, 7]), [Anomaly::Unwanted(7), Anomaly::Refused(1, "no".into())]);
     }
 
     #[test]

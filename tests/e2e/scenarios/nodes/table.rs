@@ -28,8 +28,8 @@ pub struct Row {
 }
 
 pub fn outcomes(writes: &[Write]) -> [usize; 3] {
-    let count = |outcome| writes.iter().filter(|write| write.outcome == outcome).count();
-    let (refused, unknown) = (count(Outcome::Refused), count(Outcome::Unknown));
+    let refused = writes.iter().filter(|write| matches!(write.outcome, Outcome::Refused(_))).count();
+    let unknown = writes.iter().filter(|write| write.outcome == Outcome::Unknown).count();
     [writes.len() - refused - unknown, refused, unknown]
 }
 
