@@ -1,7 +1,7 @@
 # The image of the operator. `make image` builds it and passes the version and the commit.
 #
 # Both base images can be replaced, for example by copies in your own registry.
-ARG BUILDER=docker.io/library/rust:1.95-bookworm
+ARG BUILDER=docker.io/library/rust:1.100-bookworm
 ARG BASE=gcr.io/distroless/cc-debian12:nonroot
 
 FROM ${BUILDER} AS builder

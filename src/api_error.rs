@@ -100,7 +100,7 @@ fn of_status(status: &Status) -> String {
 
 /// The innermost cause. The errors around it only name the layers that it passed through.
 fn root(error: &(dyn StdError + 'static)) -> String {
-    causes(error).last().map(ToString::to_string).unwrap_or_default()
+    causes(error).last().map_or_default(ToString::to_string)
 }
 
 fn causes<'a>(error: &'a (dyn StdError + 'static)) -> impl Iterator<Item = &'a (dyn StdError + 'static)> {

@@ -11,7 +11,7 @@ use multigres_operator::cli::{Cli, UNUSABLE};
 #[tokio::main]
 async fn main() -> ExitCode {
     // This must precede the first connection. Otherwise, the linked libraries would choose the crypto provider.
-    if rustls::crypto::ring::default_provider().install_default().is_err() {
+    if multigres_certs::crypto_provider().install_default().is_err() {
         eprintln!("error: another crypto provider is installed");
         return ExitCode::FAILURE;
     }

@@ -24,7 +24,7 @@ jobs:
         fetch-depth: 0
     - uses: actions/setup-go@v5
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         cache: false
     - name: make ${{ matrix.target }}, as root
       run: sudo --preserve-env env "PATH=$PATH" make ${{ matrix.target }}

@@ -4,7 +4,6 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use rustls::crypto::ring;
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -31,7 +30,7 @@ impl Credentials {
         let chain = CertificateDer::pem_slice_iter(certificate.as_bytes()).collect::<Result<Vec<_>, _>>()?;
         let (not_before, not_after) = validity(chain.first().ok_or(Error::NoCertificate)?)?;
         let private = PrivateKeyDer::from_pem_slice(key.as_bytes())?;
-        let certified = CertifiedKey::from_der(chain, private, &ring::default_provider())?;
+        let certified = CertifiedKey::from_der(chain, private, &crate::crypto_provider())?;
         Ok(Self { certificate, key, certified: Arc::new(certified), not_before, not_after })
     }
 
@@ -62,7 +61,7 @@ impl Credentials {
 
     /// The certificate itself in DER format.
     pub(crate) fn certificate(&self) -> &[u8] {
-        self.certified.cert.first().map(AsRef::as_ref).unwrap_or_default()
+        self.certified.cert.first().map_or_default(AsRef::as_ref)
     }
 
     /// True if the certificate is valid at this time.

@@ -54,7 +54,7 @@ impl Keyring {
     pub fn from_fields(fields: &BTreeMap<String, Vec<u8>>) -> Result<Self, Error> {
         let current = Arc::new(authority(fields, CURRENT)?);
         let next = authority(fields, NEXT).ok().map(Arc::new);
-        let previous = fields.get(PREVIOUS).map(|pem| Bundle::from_pem(pem)).unwrap_or_default();
+        let previous = fields.get(PREVIOUS).map_or_default(|pem| Bundle::from_pem(pem));
         Ok(Self { current, next, previous })
     }
 

@@ -18,6 +18,7 @@ mod error;
 mod keyring;
 mod peers;
 mod plan;
+mod provider;
 mod resolver;
 mod sightings;
 mod timing;
@@ -29,6 +30,7 @@ pub use error::Error;
 pub use keyring::Keyring;
 pub use peers::{PeerSecrets, Peers, SecretData};
 pub use plan::{Leaf, Step, Stored, View, is_trusted, plan, plan_provided};
+pub use provider::crypto_provider;
 pub use resolver::{Resolver, server_config};
 /// A DNS name or an IP address in a certificate.
 pub use rustls_pki_types::ServerName;

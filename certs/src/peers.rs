@@ -149,7 +149,7 @@ impl Peers {
 
 /// The certificates of authorities in the Secret that peers share.
 fn trusted(shared: &SecretData) -> Bundle {
-    shared.get(TRUSTED).map(|pem| Bundle::from_pem(pem)).unwrap_or_default()
+    shared.get(TRUSTED).map_or_default(|pem| Bundle::from_pem(pem))
 }
 
 /// True if a certificate names this authority as its issuer.

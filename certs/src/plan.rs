@@ -153,7 +153,7 @@ fn rotate(view: &View<'_>, keyring: &Keyring) -> Option<Step> {
 
 /// Adds the required certificates to the bundles, and then presents the wanted certificate.
 fn deliver(view: &View<'_>, all: &Bundle, wanted: &Bundle, is_due: impl FnOnce(&Leaf) -> bool) -> Step {
-    let presented = view.leaf.map(|leaf| leaf.anchors.clone()).unwrap_or_default();
+    let presented = view.leaf.map_or_default(|leaf| leaf.anchors.clone());
     let needed = all.union(&presented);
     let is_amendable = |bundle: &Bundle| bundle.amended(&needed, view.now).is_some();
     // The leader maintains the bundles. Other replicas change them only if their own certificate would be refused.

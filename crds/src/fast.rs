@@ -102,7 +102,7 @@ impl<V> ShortMap<V> {
 /// A list that is stored inline if it has at most four items.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct ShortList<T>(SmallVec<[T; 4]>);
+pub struct ShortList<T>(SmallVec<T, 4>);
 
 impl<T> ShortList<T> {
     /// True if there is no item.

@@ -42,8 +42,7 @@ pub fn need(extension: &Extension, available: &[Available]) -> Option<Need> {
         } else {
             format!("create schema if not exists {schema}; ")
         };
-        let version =
-            wanted.map(|version| format!(" version {}", escape_literal(version))).unwrap_or_default();
+        let version = wanted.map_or_default(|version| format!(" version {}", escape_literal(version)));
         // With `cascade`, an extension that needs a certain schema gets that one.
         return Some(Need::Create(format!(
             "{place}create extension if not exists {name} schema {schema}{version} cascade"

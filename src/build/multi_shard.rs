@@ -86,7 +86,7 @@ fn ports(shard: &MultiShardSpec) -> Vec<ServicePort> {
 fn shares_a_node(shard: &MultiShardSpec) -> bool {
     let Some(filesystem) = &shard.backup.filesystem else { return false };
     let placement = |pool: &ShardPool| pool.placement.as_deref().cloned().unwrap_or_default();
-    let first = shard.pools.first().map(placement).unwrap_or_default();
+    let first = shard.pools.first().map_or_default(placement);
     let may_share = |pool: &ShardPool| {
         let own = placement(pool);
         (&own.zone, &own.node_selector, &own.affinity) == (&first.zone, &first.node_selector, &first.affinity)

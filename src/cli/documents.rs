@@ -238,7 +238,7 @@ fn files(path: &Path) -> Vec<FoundFile> {
     // Links to directories are not followed, because they may form a cycle.
     let is_shown =
         |entry: &DirEntry| entry.depth() == 0 || !entry.file_name().as_encoded_bytes().starts_with(b".");
-    let manifest = |entry: walkdir::Result<DirEntry>| match entry {
+    let manifest = |entry: Result<DirEntry, walkdir::Error>| match entry {
         Ok(entry) => {
             let ending = entry.path().extension().filter(|_| !entry.file_type().is_dir())?;
             MANIFESTS.iter().any(|manifest| ending == *manifest).then(|| (entry.path().to_owned(), Ok(())))

@@ -19,7 +19,7 @@ pub fn choose(
         let is_local = host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback());
         // The matcher applies `*` only to names.
         let is_direct = is_local || exempt.split(',').any(|entry| entry.trim() == "*");
-        Matcher::builder().https(&proxy).no(exempt).build().intercept(server).filter(|_| !is_direct)?;
+        Matcher::builder().https(&proxy).no(exempt).build_lossy().intercept(server).filter(|_| !is_direct)?;
         Some(if proxy.contains("://") { proxy } else { format!("http://{proxy}") })
     };
     let proxy = written.filter(|proxy| !proxy.is_empty()).map(str::to_owned).or_else(of_environment);

@@ -38,7 +38,7 @@ impl Server {
     }
 
     fn holder(&self) -> String {
-        self.read().as_ref().map(|lease| holder(lease).to_owned()).unwrap_or_default()
+        self.read().as_ref().map_or_default(|lease| holder(lease).to_owned())
     }
 
     fn steal(&self, by: &str) {
@@ -292,7 +292,7 @@ async fn live(
     network: tokio::sync::watch::Receiver<Network>,
     leaders: Arc<Mutex<Vec<Fence>>>,
 ) {
-    for life in 0.. {
+    for life in 0..=u32::MAX {
         let link = Link { server: server.clone(), network: network.clone() };
         let election = Election::new(link, format!("{number}-{life}"));
         leaders.lock().unwrap()[number] = election.fence();

@@ -24,7 +24,7 @@ pub fn restricted(before: &Children, after: &Children) -> Vec<Consequence> {
         .filter_map(|old| Some((&old.spec, *new_cells.get(&old.metadata.name)?)))
         .collect();
     // All gateways have the same policy.
-    let mut lines = cells.first().map(|(old, new)| policy(old, new)).unwrap_or_default();
+    let mut lines = cells.first().map_or_default(|(old, new)| policy(old, new));
     for (old, new) in cells {
         let changes = gateway(&old.multi_gateway, &new.multi_gateway);
         lines.extend(changes.into_iter().map(|change| format!("multigateway {old}: {change}")));
@@ -112,7 +112,7 @@ fn policy(old: &MultiCellSpec, new: &MultiCellSpec) -> Vec<String> {
         _ => {}
     }
     let clients = |policy: Option<&NetworkPolicySettings>| {
-        policy.map(|policy| ranges::peers(&policy.clients)).unwrap_or_default()
+        policy.map_or_default(|policy| ranges::peers(&policy.clients))
     };
     if narrows(&clients(old), &clients(new)) {
         changes

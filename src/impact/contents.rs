@@ -113,7 +113,7 @@ fn new_attributes(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
     for role in new.all_roles() {
         let is_shared = role.rights() == Some(RoleAccess::Owner) && !new.has_own_owners();
         let others = if is_shared { ", shared by all owners" } else { "" };
-        let had = old.all_roles().find(|was| was.name == role.name).map(privileges).unwrap_or_default();
+        let had = old.all_roles().find(|was| was.name == role.name).map_or_default(privileges);
         for one in privileges(role).iter().filter(|one| !had.contains(one)) {
             lines.push(format!("role {} gets {one}{others}", quote(&role.name)));
         }
@@ -150,7 +150,7 @@ fn extensions(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<Consequence> {
         versions.collect::<BTreeMap<_, _>>()
     });
     let line = |&(further, name): &(Option<&str>, &str), what: &str| {
-        let place = further.map(|further| format!(" of {}", quote(further))).unwrap_or_default();
+        let place = further.map_or_default(|further| format!(" of {}", quote(further)));
         format!("extension {}{place} {what}", quote(name))
     };
     let changed = new.iter().filter(|&(key, version)| old.get(key) != Some(version));

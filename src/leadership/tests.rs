@@ -36,6 +36,7 @@ impl World {
     }
 }
 
+#[expect(clippy::unused_async_trait_impl, reason = "like a request, a call has no effect until it is polled")]
 impl LeaseStore for World {
     async fn read(&self) -> kube::Result<Option<Lease>> {
         Ok(self.lease.lock().unwrap().clone())

@@ -9,7 +9,6 @@ use axum::routing::{get, post};
 use hyper::client::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use multigres_certs::{AUTHORITY_LIFETIME, Authority, Resolver, ServerName, server_config};
-use rustls::crypto::ring;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -77,7 +76,7 @@ fn start(adjust: impl FnOnce(&mut Server)) -> Running {
 
 impl Running {
     async fn connect(&self, protocol: &[u8]) -> TlsStream<TcpStream> {
-        let mut config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let mut config = ClientConfig::builder_with_provider(Arc::new(multigres_certs::crypto_provider()))
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_root_certificates(self.roots.clone())

@@ -87,7 +87,7 @@ pub fn cluster_status(view: &ClusterView) -> (MultigresClusterStatus, Vec<Condit
             admin.metadata.generation,
             admin.status.as_ref().map(|s| (s.observed_generation, s.available)),
         ),
-        service_name: admin.status.as_ref().map(|status| status.service_name.clone()).unwrap_or_default(),
+        service_name: admin.status.as_ref().map_or_default(|status| status.service_name.clone()),
     });
     let orchestrator = orchestrator(&view.children);
     let parts = availability::parts(view, etcd, &cells, &databases, admin.as_ref());

@@ -80,7 +80,7 @@ impl Usage {
 
 /// Says how full a volume is, and why.
 pub fn in_words(volume: &VolumeUse) -> String {
-    let holder = volume.held_by.as_ref().map(|holder| format!(", with WAL for {holder}")).unwrap_or_default();
+    let holder = volume.held_by.as_ref().map_or_default(|holder| format!(", with WAL for {holder}"));
     format!("{}% of {}{holder}", volume.used_percent, size(volume.size_bytes))
 }
 

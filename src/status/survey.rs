@@ -24,7 +24,7 @@ impl Survey {
             let key = manifest.key();
             let observed = observed(&key).filter(|observed| !observed.deleting);
             if let Some(desired) = manifest.replicas() {
-                let workload = observed.as_ref().map(|observed| observed.workload).unwrap_or_default();
+                let workload = observed.as_ref().map_or_default(|observed| observed.workload);
                 let wanted = Workload { desired, ..workload };
                 survey.workloads.insert(key.clone(), wanted);
             }
@@ -38,7 +38,7 @@ impl Survey {
     /// The workload with a name.
     pub fn workload(&self, name: &str) -> Workload {
         let found = self.workloads.iter().find(|(key, _)| key.name == name);
-        found.map(|(_, workload)| *workload).unwrap_or_default()
+        found.map_or_default(|(_, workload)| *workload)
     }
 
     /// The part about the workloads of one kind.

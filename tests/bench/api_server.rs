@@ -54,7 +54,7 @@ const PATCHED: &str = "patched";
 
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
-    rustls::crypto::ring::default_provider().install_default().unwrap();
+    multigres_certs::crypto_provider().install_default().unwrap();
     let requests = if std::env::args().any(|arg| arg == "--bench") { 2000 } else { 3 };
     let control_plane = Options { controllers: false, crds: schema::crds(), ..Options::default() };
     let control_plane = ControlPlane::start(control_plane).await?;
@@ -143,9 +143,8 @@ fn allow_all(seen: Arc<AtomicUsize>, patch: Option<String>) -> Router {
         let seen = seen.clone();
         move |body: Bytes| async move {
             seen.fetch_add(1, Ordering::Relaxed);
-            let uid = review::decode(&body, |request| {
-                request.map(|request| request.uid.to_string()).unwrap_or_default()
-            });
+            let uid =
+                review::decode(&body, |request| request.map_or_default(|request| request.uid.to_string()));
             let mut response = json!({"uid": uid, "allowed": true});
             if let Some(patch) = patch {
                 response["patchType"] = json!("JSONPatch");

@@ -163,7 +163,7 @@ impl Callers {
     fn block(&mut self, block: &syn::ItemImpl) {
         let syn::ItemImpl { self_ty, generics, .. } = block;
         let (this, bounds) = (tidy(&code!(#self_ty)), &generics.where_clause);
-        if let Some((_, name, _)) = &block.trait_ {
+        if let Some((name, _)) = &block.trait_ {
             let mut named = name.clone();
             Elided(&parse_quote!('any)).visit_path_mut(&mut named);
             let name = tidy(&if named == *name { code!(#name) } else { code!(for<'any> #named) });
@@ -182,7 +182,7 @@ impl Callers {
                     self.call(&format!("<Self>::{}", item.sig.ident), &this, generics, &item.sig);
                 }
                 ImplItem::Type(syn::ImplItemType { ident, ty, .. })
-                    if let Some((_, name, _)) = &block.trait_ =>
+                    if let Some((name, _)) = &block.trait_ =>
                 {
                     let head = code!(fn associated #generics(v: &<Self as #name>::#ident) #bounds);
                     self.uses.push(with_self(&format!("{head} {{ {} }}", has_type("v", ty)), &this));
@@ -238,8 +238,9 @@ impl Callers {
             .make_where_clause()
             .predicates
             .extend(outer.clone().make_where_clause().predicates.clone());
-        if let Some(FnArg::Receiver(receiver)) = own.inputs.first_mut()
-            && let Type::Reference(reference) = &mut *receiver.ty
+        let mut inputs: Vec<Type> = own.inputs.iter().map(type_of).collect();
+        if own.receiver().is_some()
+            && let Some(Type::Reference(reference)) = inputs.first_mut()
         {
             let lifetime = reference.lifetime.get_or_insert_with(|| {
                 own.generics.params.push(parse_quote!('this));
@@ -247,8 +248,7 @@ impl Callers {
             });
             Elided(lifetime).visit_return_type_mut(&mut own.output);
         }
-        for (index, input) in own.inputs.iter_mut().enumerate() {
-            let (FnArg::Receiver(syn::Receiver { ty, .. }) | FnArg::Typed(syn::PatType { ty, .. })) = &*input;
+        for (index, (input, ty)) in own.inputs.iter_mut().zip(inputs).enumerate() {
             *input = parse_str(&format!("p{index}: {}", code!(#ty))).unwrap();
         }
         let (result, end) = match &own.output {
@@ -294,6 +294,17 @@ fn arm(path: &str, fields: &Fields, is_complete: bool, is_visible: fn(&syn::Visi
         format!("{{ {} }}", patterns.join(", "))
     };
     format!("{path} {pattern} => {{ {} }}", checks.join(" "))
+}
+
+fn type_of(input: &FnArg) -> Type {
+    match input {
+        FnArg::Typed(typed) => (*typed.ty).clone(),
+        FnArg::Receiver(receiver) => match &receiver.kind {
+            syn::ReceiverKind::Reference(_, lifetime, mutable) => parse_quote!(&#lifetime #mutable Self),
+            syn::ReceiverKind::Typed(_, type_) => (**type_).clone(),
+            _ => parse_quote!(Self),
+        },
+    }
 }
 
 /// A pointer, because a reference would also accept a type that dereferences to this one.
@@ -363,7 +374,7 @@ impl VisitMut for Qualify<'_> {
     /// In `<T as Trait>::Name`, the path of the trait changes its length.
     fn visit_type_path_mut(&mut self, type_: &mut syn::TypePath) {
         let Some(owner) = &mut type_.qself else { return self.visit_path_mut(&mut type_.path) };
-        let name = type_.path.segments.pop().unwrap().into_value();
+        let name = type_.path.segments.pop().unwrap();
         self.visit_type_mut(&mut owner.ty);
         self.visit_path_mut(&mut type_.path);
         owner.position = type_.path.segments.len();

@@ -50,7 +50,7 @@ impl Source {
             let files = [directory.with_extension("rs"), directory.join("mod.rs")];
             let items = match inner.content.take() {
                 Some((_, items)) => items,
-                None => files.iter().find(|file| file.exists()).map(|file| parse(file)).unwrap_or_default(),
+                None => files.iter().find(|file| file.exists()).map_or_default(|file| parse(file)),
             };
             self.add(&format!("{module}::{}", inner.ident), items, &directory);
         }

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::schedule::{Illegal, Schedule, as_in_kubernetes};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use testbed::binaries::CRON;
@@ -33,7 +33,7 @@ const WHOLE: [&str; 12] = [
     "0 0 30 2 *",
 ];
 
-fn item(index: usize, random: &mut impl Rng) -> String {
+fn item(index: usize, random: &mut impl RngExt) -> String {
     let (lowest, highest, names) = FIELDS[index];
     let mut value = || match names.choose(random) {
         Some(name) if random.random_ratio(1, 3) => (*name).to_owned(),

@@ -1,6 +1,6 @@
 //! Names and values of parameters as people write them, from what the servers list.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use tokio_postgres::Client;

@@ -82,7 +82,7 @@ impl<'a> Reference<'a> {
     /// The type of a field with its bounds. A block that has no section yet gets one.
     fn type_of(&mut self, name: &str, field: &'a Value, path: String) -> String {
         if let Some(items) = field.get("items") {
-            let most = field.get("maxItems").map(|most| format!(", at most {most}")).unwrap_or_default();
+            let most = field.get("maxItems").map_or_default(|most| format!(", at most {most}"));
             return format!("list of {}{most}", self.type_of(name, items, path + "[]"));
         }
         if let Some(values) = field.get("additionalProperties") {

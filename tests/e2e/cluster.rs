@@ -287,7 +287,7 @@ impl Cluster {
         };
         let seen = timeout(patience, seen).await;
         seen.with_context(|| {
-            let status = last.map(|seen| seen.in_words()).unwrap_or_default();
+            let status = last.map_or_default(|seen| seen.in_words());
             format!("not in {patience:?}: {what}; the status: {status}")
         })
     }

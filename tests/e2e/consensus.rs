@@ -27,7 +27,7 @@ impl Consensus {
     /// Asks every pooler of a database that has no client.
     pub async fn of_database(client: &Client, manifest: &Manifest) -> anyhow::Result<Self> {
         let mut answer = admin(client, manifest, "poolers").await?;
-        let mut poolers = answer["poolers"].as_array_mut().map(std::mem::take).unwrap_or_default();
+        let mut poolers = answer["poolers"].as_array_mut().map_or_default(std::mem::take);
         poolers.retain(|pooler| pooler["shard_key"]["database"] == manifest.database);
         let mut newest = Self::default();
         for pooler in &poolers {

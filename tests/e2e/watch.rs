@@ -200,7 +200,7 @@ fn summary(status: &MultigresClusterStatus) -> String {
             database.serving_writes.as_str()
         )
     });
-    let etcd = status.global_topo_server.as_ref().map(|topology| topology.etcd.available).unwrap_or_default();
+    let etcd = status.global_topo_server.as_ref().map_or_default(|topology| topology.etcd.available);
     let topology = format!("etcd={}", etcd.as_str());
     let conditions = status.conditions.iter().filter(|condition| condition.type_ != "Reconciling");
     let conditions = conditions.map(|condition| {

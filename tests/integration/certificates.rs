@@ -37,7 +37,7 @@ async fn until_ready(ports: Ports) {
 /// Passes connections on to ready replicas in turn, as a Service does.
 fn balance(listener: TcpListener, replicas: Vec<Ports>) -> JoinHandle<()> {
     tokio::spawn(async move {
-        for turn in 0.. {
+        for turn in (0..replicas.len()).cycle() {
             let (mut client, _) = listener.accept().await.unwrap();
             for &ports in replicas.iter().cycle().skip(turn).take(replicas.len()) {
                 if is_ready(ports).await {

@@ -105,7 +105,7 @@ impl From<Joined> for Topology {
 
 pub async fn config(kubeconfig: &Path) -> Config {
     // The dependencies of the tests contain several providers, so one must be chosen.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = multigres_certs::crypto_provider().install_default();
     let kubeconfig = Kubeconfig::read_from(kubeconfig).unwrap();
     Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await.unwrap()
 }

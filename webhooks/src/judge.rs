@@ -86,7 +86,7 @@ fn judge_change(
     cx: &Context<'_>,
     errors: &mut Vec<Located>,
 ) -> Vec<String> {
-    let plan = cx.impact.map(|impact| impact.assess(old, new, cx.lookup)).unwrap_or_default();
+    let plan = cx.impact.map_or_default(|impact| impact.assess(old, new, cx.lookup));
     errors.extend(changes::unapproved(old, new, &plan, cx.lookup));
     let mut lines = plan.lines;
     lines.extend(changes::timing(old, new, plan.needs_window, cx.lookup));

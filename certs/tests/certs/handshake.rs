@@ -9,7 +9,6 @@ use multigres_certs::{
 };
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
-use rustls::crypto::ring;
 use rustls::{CertificateError, ClientConfig, ClientConnection, RootCertStore, ServerConnection};
 use rustls_pki_types::{CertificateDer, UnixTime};
 
@@ -38,7 +37,7 @@ fn verify(
     name: &str,
     now: SystemTime,
 ) -> Result<(), rustls::Error> {
-    let provider = Arc::new(ring::default_provider());
+    let provider = Arc::new(multigres_certs::crypto_provider());
     let verifier =
         WebPkiServerVerifier::builder_with_provider(trusting(&[authority]), provider).build().unwrap();
     let name = ServerName::try_from(name).unwrap();
@@ -59,7 +58,7 @@ fn connect(
     roots: Arc<RootCertStore>,
     alpn: &[&[u8]],
 ) -> Result<(Vec<u8>, CertificateDer<'static>), rustls::Error> {
-    let mut client = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let mut client = ClientConfig::builder_with_provider(Arc::new(multigres_certs::crypto_provider()))
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots)
         .with_no_client_auth();

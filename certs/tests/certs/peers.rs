@@ -10,7 +10,6 @@ use proptest::prelude::*;
 use rustls::RootCertStore;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
-use rustls::crypto::ring;
 use rustls::server::WebPkiClientVerifier;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, UnixTime};
@@ -38,7 +37,7 @@ fn certificates(files: &SecretData, key: &str) -> Vec<CertificateDer<'static>> {
 fn accepts(files: &SecretData, other: &SecretData, now: SystemTime) -> Result<(), rustls::Error> {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(certificates(files, "ca.crt"));
-    let (roots, provider) = (Arc::new(roots), Arc::new(ring::default_provider()));
+    let (roots, provider) = (Arc::new(roots), Arc::new(multigres_certs::crypto_provider()));
     let leaf = &certificates(other, "pgbackrest.crt")[0];
     let now = UnixTime::since_unix_epoch(now.duration_since(SystemTime::UNIX_EPOCH).unwrap());
     let server =

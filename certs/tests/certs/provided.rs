@@ -49,5 +49,5 @@ fn a_provided_certificate_is_used_once_its_authority_is_trusted() {
     assert_eq!(steps(32, true, &replaced, &mut live), []);
     assert_eq!(steps(3 + 60, true, &replaced, &mut live), [Step::Present]);
     assert!(live.iter().all(|bundle| bundle.covers(&anchors(&[&first, &replaced]))));
-    assert!(timing.leaf == LEAF_LIFETIME);
+    assert_eq!(timing.leaf, LEAF_LIFETIME);
 }

@@ -13,7 +13,6 @@ use proptest::prelude::*;
 use rustls::RootCertStore;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
-use rustls::crypto::ring;
 use rustls_pki_types::{CertificateDer, UnixTime};
 
 const NAME: &str = "operator.multigres.svc";
@@ -384,7 +383,7 @@ fn verify_chain(certificate: &CertificateDer<'_>, bundle: &Bundle, now: SystemTi
     for anchor in bundle.iter() {
         roots.add(CertificateDer::from(anchor.der().to_vec())).unwrap();
     }
-    let provider = Arc::new(ring::default_provider());
+    let provider = Arc::new(multigres_certs::crypto_provider());
     let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build();
     let verifier = verifier.map_err(|error| error.to_string())?;
     let now = UnixTime::since_unix_epoch(now.duration_since(SystemTime::UNIX_EPOCH).unwrap());

@@ -211,7 +211,7 @@ impl CredentialsKeys {
 impl S3Backup {
     /// The keys of the Secret with the credentials, in the order of [`CredentialsKeys::DEFAULTS`].
     pub fn key_names(&self) -> [&str; 3] {
-        let own = self.credentials_keys.as_deref().map(CredentialsKeys::fields).unwrap_or_default();
+        let own = self.credentials_keys.as_deref().map_or_default(CredentialsKeys::fields);
         std::array::from_fn(|index| own[index].1.unwrap_or(CredentialsKeys::DEFAULTS[index]))
     }
 

@@ -237,7 +237,7 @@ impl MultigresClusterSpec {
 
     /// The labels that the user adds to all objects, without those that the operator sets.
     pub fn object_labels(&self) -> StringMap {
-        let mut labels = self.observability.as_ref().map(|it| it.object_labels.clone()).unwrap_or_default();
+        let mut labels = self.observability.as_ref().map_or_default(|it| it.object_labels.clone());
         labels.retain(|key, _| !crate::labels::is_own(key));
         labels
     }

@@ -51,8 +51,7 @@ impl ShardId {
     /// The name by which the repository knows the shard's backup for a MultigresBackup. It begins with a time, as in
     /// Multigres' own names, and is the same for each attempt.
     pub fn job(&self, record: &MultigresBackup) -> String {
-        let created =
-            record.metadata.creation_timestamp.as_ref().map(|created| created.0).unwrap_or_default();
+        let created = record.metadata.creation_timestamp.as_ref().map_or_default(|created| created.0);
         let job = names::backup_job(record.uid_str(), &self.table_group, &self.shard);
         let fate = if record.spec.reclaim_policy == BackupReclaimPolicy::Expire { EXPENDABLE } else { "" };
         format!("{}.000000_{job}{fate}", created.strftime(TIME))

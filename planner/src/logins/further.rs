@@ -73,10 +73,8 @@ pub fn provide_listed(main: &str, further: &FurtherDatabase, exists: bool) -> St
     let database = further.name.as_str();
     let name = escape_identifier(database);
     let [.., readers] = GROUPS.map(|group| group_in(Some(database), group));
-    let (access, locale) = (
-        for_database(Some(database), &backlog::access()),
-        further.initdb.as_deref().map(locale).unwrap_or_default(),
-    );
+    let (access, locale) =
+        (for_database(Some(database), &backlog::access()), further.initdb.as_deref().map_or_default(locale));
     // A session in `template1` would prevent its copy.
     let create = format!("create database {name} template template0 allow_connections false{locale}");
     let open = format!(

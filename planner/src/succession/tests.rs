@@ -97,7 +97,7 @@ impl Cohort {
                     let is_free = node.promise.0 < *term || node.promise == (*term, *coordinator);
                     if asked[index] && is_free && position(&node.wal).rule.0 < *term {
                         (node.promise, node.leads) = ((*term, *coordinator), None);
-                        recruited[index] = Some(position(&node.wal)).filter(|_| !lost[index]);
+                        recruited[index] = (!lost[index]).then(|| position(&node.wal));
                     }
                 }
             }

@@ -31,7 +31,7 @@ pub fn file(shard: &MultiShardSpec, namespace: &str, env: &Environment) -> Optio
         ("DATABASE", shard.database.clone()),
         ("IS_NEW_COPY", IS_NEW_COPY.to_owned()),
         ("TO_CATCH_UP", to_catch_up.to_owned()),
-        ("REQUEST", shard.restore_from.as_deref().map(restore::request).unwrap_or_default()),
+        ("REQUEST", shard.restore_from.as_deref().map_or_default(restore::request)),
     ];
     let lines = variables.map(|(name, value)| format!("{name}={}\n", shell::quote(&value)));
     shard.pods.has(Feature::FirstCopy).then(|| (FILE, lines.concat() + SCRIPT))

@@ -179,6 +179,6 @@ impl Login<'_> {
 
     fn password_after(&self, prefix: &str) -> String {
         let encoded = self.password.map(|password| utf8_percent_encode(password, NON_ALPHANUMERIC));
-        encoded.map(|password| format!("{prefix}{password}")).unwrap_or_default()
+        encoded.map_or_default(|password| format!("{prefix}{password}"))
     }
 }

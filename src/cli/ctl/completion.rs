@@ -43,7 +43,7 @@ pub async fn complete(Words { words }: &Words) -> std::io::Result<()> {
         Candidates::These(found) => found,
         Candidates::Clusters => clusters(Connection::of_words(words)).await.unwrap_or_default(),
     };
-    let prefix = words.last().map(String::as_str).unwrap_or_default();
+    let prefix = words.last().map_or_default(String::as_str);
     found.iter().filter(|word| word.starts_with(prefix)).try_for_each(|word| print_line(word))?;
     print_line(NOTHING_ELSE)
 }

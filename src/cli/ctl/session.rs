@@ -132,7 +132,7 @@ impl Session {
             found = self.api::<MultigresCluster>().list_metadata(&ListParams::default()).await;
         }
         // Without permission to list clusters, there is no suggestion.
-        let found = found.map(|found| found.items).unwrap_or_default();
+        let found = found.map_or_default(|found| found.items);
         let existing: Vec<(String, String)> = found
             .iter()
             .map(|cluster| (cluster.namespace().unwrap_or_default(), cluster.name_any()))
@@ -164,7 +164,7 @@ pub fn failed(error: kube::Error) -> anyhow::Error {
 
 /// Completes the API server's message about a missing permission with one of Kubernetes' roles that includes it.
 pub fn with_role(message: &str) -> String {
-    let right = message.split_once(" cannot ").map(|(_, right)| right).unwrap_or_default();
+    let right = message.split_once(" cannot ").map_or_default(|(_, right)| right);
     let is_read = ["get ", "list ", "watch "].iter().any(|verb| right.starts_with(verb));
     let is_of_child = ChildKind::ALL.iter().any(|kind| right.contains(&format!("\"{}\"", kind.plural())));
     // Only the operator may write children.

@@ -11,7 +11,7 @@ use kube::api::Api;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
-use rand::Rng;
+use rand::RngExt;
 use rand::distr::Alphanumeric;
 
 use super::Context;

@@ -213,7 +213,7 @@ pub fn were_never_used(shard: &MultiShard, cx: &Context) -> bool {
 /// The creation of a shard. None if its instances could start from earlier backups in a bucket.
 fn empty_since(shard: &MultiShard) -> Option<Timestamp> {
     let is_checked = shard.spec.pods.has(Feature::BucketCheck) && shard.spec.restore_from.is_none();
-    Some(shard.creation_timestamp()?.0).filter(|_| shard.spec.backup.filesystem.is_some() || is_checked)
+    (shard.spec.backup.filesystem.is_some() || is_checked).then_some(shard.creation_timestamp()?.0)
 }
 
 /// True if there are claims for data, none of them is bound, and all claims were created after this time. A StatefulSet

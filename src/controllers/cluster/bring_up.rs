@@ -98,7 +98,7 @@ async fn limit(
     if live.filter(|live| live.spec.bring_up_cell.is_some()).is_some_and(ends) {
         let why =
             if seen.joined { "all instances have joined" } else { "not all instances have joined in time" };
-        let of = desired.spec.unit.as_ref().map(|unit| format!(" of {unit}")).unwrap_or_default();
+        let of = desired.spec.unit.as_ref().map_or_default(|unit| format!(" of {unit}"));
         let note = format!("Orchestrators{of} start in all cells: {why}");
         cx.events.once(cluster, EventReason::BringUpEnded, note).await;
     }

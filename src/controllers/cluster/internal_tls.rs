@@ -92,7 +92,7 @@ async fn stored(
 
 /// True if all pods of the cluster were started with this certificate and these authorities.
 fn has_started(cluster: &MultigresCluster, cx: &Context, stored: &PeerSecrets) -> bool {
-    let value = |key: &str| stored.shared.get(key).map(Vec::as_slice).unwrap_or_default();
+    let value = |key: &str| stored.shared.get(key).map_or_default(Vec::as_slice);
     let digest = startup_secrets::internal_digest(value("ca.crt"), value("tls.crt"));
     let all_of_kind = |kind| {
         with_child_type!(kind, K => {

@@ -14,7 +14,7 @@ use multigres_webhooks::knowledge::lookup::{Known, Lookup, Offline};
 use multigres_webhooks::{document, judge};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::{from_value, json};
 
 use super::window;
@@ -372,7 +372,7 @@ fn series(seed: u64) -> (Vec<Switch>, Vec<Step>) {
     let mut steps = Vec::new();
     for _ in 0..6 {
         let number = rng.random_range(1..=2_usize);
-        let chosen: Vec<Switch> = switches.choose_multiple(&mut rng, number).copied().collect();
+        let chosen: Vec<Switch> = switches.sample(&mut rng, number).copied().collect();
         steps.push((chosen, *times.choose(&mut rng).unwrap()));
     }
     let steps = steps

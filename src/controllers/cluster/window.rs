@@ -103,7 +103,7 @@ fn request_rehearsals(
     for shard in &mut held.shards {
         let wanted = wanted.shards.iter().find(|wanted| wanted.metadata.name == shard.metadata.name);
         shard.spec.pods.rehearsals =
-            wanted.map(|wanted| cluster.rehearsals(&running.shards, wanted)).unwrap_or_default();
+            wanted.map_or_default(|wanted| cluster.rehearsals(&running.shards, wanted));
     }
     let untried =
         held.shards.iter().find_map(|shard| shard.spec.pods.rehearsals.iter().find(|one| awaits(shard, one)));

@@ -221,7 +221,7 @@ fn surplus(shard: &MultiShard, cx: &Context, found: &Found) -> Option<Expiry> {
 
 /// The id of the pooler of a pod.
 pub fn pooler(roles: &Roles, pod: &str) -> PoolerId {
-    roles.members.get(pod).map(|member| member.id.clone()).unwrap_or_default()
+    roles.members.get(pod).map_or_default(|member| member.id.clone())
 }
 
 /// Access to the topology of a shard.
@@ -254,7 +254,7 @@ fn requests(shard: &MultiShard, cx: &Context) -> Vec<BackupRequest> {
             && record.metadata.deletion_timestamp.is_none();
         (is_open && is_about(&record, shard)).then(|| BackupRequest {
             record: record.uid().unwrap_or_default(),
-            created: record.creation_timestamp().map(|created| created.0).unwrap_or_default(),
+            created: record.creation_timestamp().map_or_default(|created| created.0),
             begun: status.and_then(|status| status.start_time.as_ref()).map(|begun| begun.0),
             from_primary: [record.spec.force_primary, record.spec.new_repository].contains(&Some(true)),
             part: part.cloned(),

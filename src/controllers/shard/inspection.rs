@@ -135,8 +135,7 @@ pub fn follow(
         results.answers.retain(|pod, _| is_there(pod));
         results.clone()
     });
-    let reload =
-        wanted.map(|wanted| reload::progress(shard, cx, state, wanted, &answers)).unwrap_or_default();
+    let reload = wanted.map_or_default(|wanted| reload::progress(shard, cx, state, wanted, &answers));
     let overridden = settings::overridden(shard, &answers);
     let current = settings::current(answers, &state.roles);
     let is_hurried = reload.is_imminent

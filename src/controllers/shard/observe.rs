@@ -106,7 +106,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     facts.is_window_closed = window::closed_until(shard, cx).is_some();
     facts.unread_logs = long_steps::unread_logs(shard, cx, &state);
     facts.are_slots_unknown = shard.spec.has_slot_failover() && slots.is_none();
-    facts.missing_slots = slots.as_ref().map(|slots| slots.missing.clone()).unwrap_or_default();
+    facts.missing_slots = slots.as_ref().map_or_default(|slots| slots.missing.clone());
     let nodes = Nodes::of(shard, cx, &state, &labeled).await;
     nodes.add_to(&mut facts);
     Seen {

@@ -83,7 +83,7 @@ pub async fn of_database(
 /// True if the shard ever had data, whatever is observed later. False only if no instance has ever run and no volume
 /// can have data of an earlier shard.
 fn initialized(shard: &MultiShard, cx: &Context, state: &ShardState, manifests: &[Manifest]) -> Truth {
-    let recorded = shard.status.as_ref().map(|status| status.initialized).unwrap_or_default();
+    let recorded = shard.status.as_ref().map_or_default(|status| status.initialized);
     let has_data = [recorded, state.roles.initialized].contains(&Truth::True);
     if cx.memory.with(shard, |known| known.instances.note_data(has_data)) {
         return Truth::True;

@@ -169,7 +169,7 @@ async fn pods(server: &TopoServer, cx: &Context, peers: &[Peer], revision: Optio
     };
     let seen = |peer: &Peer| {
         let pod = pods.iter().find(|pod| pod.name_any() == peer.name);
-        let (state, crashes) = pod.map(observe_pod).unwrap_or_default();
+        let (state, crashes) = pod.map_or_default(observe_pod);
         let (uid, is_outdated) = (pod.and_then(ResourceExt::uid), pod.is_some_and(is_outdated));
         let has_failed_to_start = pod.is_some_and(has_failed_to_start);
         let node = pod.and_then(pods::node_of).cloned();

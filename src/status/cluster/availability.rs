@@ -68,7 +68,7 @@ pub(super) fn parts(
         add("The admin server".to_owned(), admin.available, false);
     }
     for orch in orch.iter().chain(unit_orchs).filter(|orch| orch.spec.has_pods()) {
-        let of = orch.spec.unit.as_ref().map(|unit| format!(" of {unit}")).unwrap_or_default();
+        let of = orch.spec.unit.as_ref().map_or_default(|unit| format!(" of {unit}"));
         add(format!("The orchestrator{of}"), orch_available(orch), false);
     }
     for (name, cell) in cells.iter().filter(|(name, _)| !scaled_to_zero(name)) {

@@ -49,7 +49,7 @@ pub(super) fn cluster_conditions(
     } else if let Some((reason, message)) = progress {
         ConditionState::new(READY, false, reason, message)
     } else {
-        let message = waiting.as_ref().map(|waiting| format!(" {}", waiting.message)).unwrap_or_default();
+        let message = waiting.as_ref().map_or_default(|waiting| format!(" {}", waiting.message));
         let everything =
             || ConditionState::new(READY, true, Reason::Ready, format!("The cluster is ready.{message}"));
         child_with(children, READY, "False")

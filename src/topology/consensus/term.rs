@@ -60,7 +60,7 @@ impl Term {
     pub fn after(rule: &ShardRule, poolers: &[ObservedPooler], at: jiff::Timestamp) -> Self {
         let term = rule.rule_number.unwrap_or_default().coordinator_term;
         let term = poolers.iter().filter_map(ObservedPooler::promised).fold(term, i64::max);
-        let cell = rule.cohort_members.first().map(|id| id.cell.clone()).unwrap_or_default();
+        let cell = rule.cohort_members.first().map_or_default(|id| id.cell.clone());
         let operator = Id { component: ComponentType::Multiorch.into(), cell, name: OPERATOR.to_owned() };
         let revocation = TermRevocation {
             revoked_below_term: term + 1,

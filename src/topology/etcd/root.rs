@@ -94,7 +94,7 @@ pub async fn is_own_etcd(access: &Access, etcd: &Etcd) -> bool {
     if tenant.is_standalone || !tenant.has_address(&access.address) {
         return false;
     }
-    let members = etcd.state().await.map(|state| state.members).unwrap_or_default();
+    let members = etcd.state().await.map_or_default(|state| state.members);
     !members.is_empty() && members.iter().all(|member| tenant.has_member(member) == Some(true))
 }
 

@@ -83,13 +83,16 @@ async fn client(
 }
 
 fn take(left: &AtomicUsize) -> bool {
-    left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
+    left.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
 }
 
 async fn connect(served: &Served) -> anyhow::Result<SendRequest<Full<Bytes>>> {
     let mut roots = RootCertStore::empty();
     roots.add(served.authority.clone())?;
-    let config = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+    let config = ClientConfig::builder_with_provider(multigres_certs::crypto_provider().into())
+        .with_safe_default_protocol_versions()?
+        .with_root_certificates(roots)
+        .with_no_client_auth();
     let tcp = TcpStream::connect(served.address).await?;
     tcp.set_nodelay(true)?;
     let name = ServerName::try_from("127.0.0.1")?;

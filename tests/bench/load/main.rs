@@ -52,7 +52,7 @@ enum Command {
 }
 
 fn main() -> anyhow::Result<()> {
-    rustls::crypto::ring::default_provider().install_default().expect("nobody else installs one");
+    multigres_certs::crypto_provider().install_default().expect("nobody else installs one");
     let args = Args::parse();
     if let Some(Command::Serve) = args.command {
         return served::serve();

@@ -40,7 +40,7 @@ struct Hello {
 /// Pins this process to one core.
 pub fn pin(core: usize) -> anyhow::Result<()> {
     let mut cores = CpuSet::new();
-    cores.set(core % std::thread::available_parallelism()?.get());
+    cores.set(core % std::thread::available_parallelism()?);
     sched_setaffinity(None, &cores).context("cannot be pinned to a core")
 }
 

@@ -44,7 +44,7 @@ pub async fn the_full_form_runs_on_external_topologies(bench: &mut Bench) -> any
     let (cluster, ()) = tokio::try_join!(cluster, correct)?;
     cluster.show(&["get", "multigres"]).await?;
     let seen = cluster.see().await?;
-    let cells = seen.cluster.status.as_ref().map(|status| status.cells.clone()).unwrap_or_default();
+    let cells = seen.cluster.status.as_ref().map_or_default(|status| status.cells.clone());
     let local = cells.get("us-east-1").and_then(|cell| cell.topo_server_available);
     ensure!(local == Some(multigres_crds::v1alpha1::Truth::True), "topoServerAvailable: {local:?}");
 

@@ -92,7 +92,7 @@ async fn listening(cluster: &Cluster, node: &Node) -> anyhow::Result<(Targets, T
     let running = ListParams::default().labels(&of_cluster).fields("status.phase=Running");
     let (mut all, mut clients) = (Targets::new(), Targets::new());
     for pod in cluster.api::<Pod>().list(&running).await? {
-        let component = pod.labels().get(labels::COMPONENT).map(String::as_str).unwrap_or_default();
+        let component = pod.labels().get(labels::COMPONENT).map_or_default(String::as_str);
         let ports = ports(node, &pod).await.with_context(|| pod.name_any())?;
         cluster.report.note(&format!("{} listens on {ports:?}", pod.name_any()));
         let is_instance = component == Component::MultiPooler.as_str();

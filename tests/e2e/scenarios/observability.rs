@@ -83,7 +83,7 @@ async fn targets(cluster: &Cluster) -> anyhow::Result<BTreeSet<String>> {
     let running = ListParams::default().labels(&of_cluster).fields("status.phase=Running");
     let mut targets = BTreeSet::new();
     for pod in cluster.api::<Pod>().list(&running).await? {
-        let component = pod.labels().get(labels::COMPONENT).map(String::as_str).unwrap_or_default();
+        let component = pod.labels().get(labels::COMPONENT).map_or_default(String::as_str);
         let address = pod.status.as_ref().and_then(|status| status.pod_ip.as_ref()).context("no address")?;
         let of_program = |program: &str| format!("service_name=\"{program}\"");
         let served = match component {

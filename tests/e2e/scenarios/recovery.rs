@@ -14,7 +14,7 @@ use multigres_operator::build::repository::Repository;
 use multigres_operator::build::{DATA, restore};
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::json;
 use testbed::Kubectl;
 use tokio::time::timeout;

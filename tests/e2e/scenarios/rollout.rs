@@ -138,7 +138,7 @@ pub async fn all_are_replaced(cluster: &Cluster, before: &Seen) -> anyhow::Resul
 pub fn primary_was_last(before: &Seen, after: &Seen) -> anyhow::Result<()> {
     let primary = before.primary().context("there was a primary")?;
     let newest = after.pods.iter().max_by_key(|pod| pod.metadata.creation_timestamp.clone());
-    let newest = newest.map(ResourceExt::name_any).unwrap_or_default();
+    let newest = newest.map_or_default(ResourceExt::name_any);
     ensure!(newest == primary, "the primary was {primary}, but {newest} was replaced last");
     Ok(())
 }

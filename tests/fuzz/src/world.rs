@@ -62,7 +62,7 @@ impl Lookup for OneCluster {
     }
 
     fn neighbors(&self, of: &Footprint) -> Known<Vec<Arc<Neighbor>>> {
-        let other = Some(Neighbor::of(&STORED)).filter(|_| !is_it(&of.namespace, &of.name));
+        let other = (!is_it(&of.namespace, &of.name)).then(|| Neighbor::of(&STORED));
         Known::Yes(other.map(Arc::new).into_iter().collect())
     }
 

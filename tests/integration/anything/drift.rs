@@ -1,8 +1,8 @@
 //! Edits of the operator's objects by others, and changes of the state of pods.
 
 use multigres_crds::names::connection;
-use rand::Rng;
-use rand::rngs::StdRng;
+use rand::RngExt;
+use rand::rngs::ChaCha12Rng;
 use rand::seq::IndexedRandom;
 use serde_json::{Value, json};
 use strum::{IntoStaticStr, VariantArray};
@@ -28,9 +28,15 @@ pub enum Drift {
 impl Drift {
     /// Applies the drift to a random object of the namespace. Returns the response code, or None if there is no
     /// such object.
-    pub async fn apply(self, requests: &Requests, within: &Namespace<'_>, rng: &mut StdRng) -> Option<u16> {
+    pub async fn apply(
+        self,
+        requests: &Requests,
+        within: &Namespace<'_>,
+        rng: &mut ChaCha12Rng,
+    ) -> Option<u16> {
         let namespace = &within.name;
-        let one = async |resource, rng: &mut StdRng| random_object(requests, resource, namespace, rng).await;
+        let one =
+            async |resource, rng: &mut ChaCha12Rng| random_object(requests, resource, namespace, rng).await;
         match self {
             Self::EditObject => {
                 let resource = *WORKLOADS.choose(rng).unwrap();
@@ -82,7 +88,7 @@ impl Drift {
 
 /// Edits or deletes the connection Secret of a cluster's first database. Clients read the password there, and so
 /// does the operator after a loss.
-pub async fn edit_secret(requests: &Requests, namespace: &str, rng: &mut StdRng) -> u16 {
+pub async fn edit_secret(requests: &Requests, namespace: &str, rng: &mut ChaCha12Rng) -> u16 {
     let at = path(SECRETS, namespace, &connection(CLUSTER, "users_db"));
     let add = |key: &str| json!([{ "op": "add", "path": format!("/data/{key}"), "value": "d3Jvbmc=" }]);
     match rng.random_range(0..4) {
@@ -98,7 +104,7 @@ async fn random_object(
     requests: &Requests,
     resource: Resource,
     namespace: &str,
-    rng: &mut StdRng,
+    rng: &mut ChaCha12Rng,
 ) -> Option<Value> {
     let mut objects = requests.list(resource, Some(namespace)).await;
     objects.retain(|object| object["metadata"]["deletionTimestamp"].is_null());
@@ -106,7 +112,7 @@ async fn random_object(
 }
 
 /// A JSON patch that changes a field of the operator.
-fn edit(object: &Value, rng: &mut StdRng) -> Option<Value> {
+fn edit(object: &Value, rng: &mut ChaCha12Rng) -> Option<Value> {
     let replace = |path: &str, value: Value| json!([{ "op": "replace", "path": path, "value": value }]);
     let add = |path: &str, value: Value| json!([{ "op": "add", "path": path, "value": value }]);
     let second = rng.random();

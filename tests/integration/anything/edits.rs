@@ -2,8 +2,8 @@
 
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use rand::Rng;
-use rand::rngs::StdRng;
+use rand::RngExt;
+use rand::rngs::ChaCha12Rng;
 use rand::seq::IndexedRandom;
 use serde_json::{Value, json};
 use strum::{IntoStaticStr, VariantArray};
@@ -48,7 +48,7 @@ pub fn cluster(name: &str) -> Value {
 
 impl Edit {
     /// Changes a spec. Returns false if this edit is not possible.
-    pub fn apply(self, spec: &mut Value, cluster: &str, namespace: &str, rng: &mut StdRng) -> bool {
+    pub fn apply(self, spec: &mut Value, cluster: &str, namespace: &str, rng: &mut ChaCha12Rng) -> bool {
         let before = spec.clone();
         match self {
             Self::AddCell => add(items(spec, "cells"), &CELLS, rng, |name| json!({ "name": name })),
@@ -139,7 +139,7 @@ pub fn items<'a>(spec: &'a mut Value, section: &str) -> &'a mut Vec<Value> {
     templates.as_array_mut().unwrap()
 }
 
-fn add(items: &mut Vec<Value>, names: &[&str], rng: &mut StdRng, item: impl Fn(&str) -> Value) {
+fn add(items: &mut Vec<Value>, names: &[&str], rng: &mut ChaCha12Rng, item: impl Fn(&str) -> Value) {
     let absent: Vec<_> =
         names.iter().filter(|name| items.iter().all(|item| item["name"] != **name)).collect();
     if let Some(name) = absent.choose(rng) {
@@ -148,7 +148,7 @@ fn add(items: &mut Vec<Value>, names: &[&str], rng: &mut StdRng, item: impl Fn(&
 }
 
 /// Removes a random item, but none of the first `kept`.
-fn remove(items: &mut Vec<Value>, kept: usize, rng: &mut StdRng) {
+fn remove(items: &mut Vec<Value>, kept: usize, rng: &mut ChaCha12Rng) {
     if items.len() > kept {
         items.remove(rng.random_range(kept..items.len()));
     }
@@ -159,13 +159,13 @@ fn cluster_database() -> Value {
 }
 
 /// Pools of a random database in the `pools` form.
-fn pools<'a>(spec: &'a mut Value, rng: &mut StdRng) -> Option<&'a mut Vec<Value>> {
+fn pools<'a>(spec: &'a mut Value, rng: &mut ChaCha12Rng) -> Option<&'a mut Vec<Value>> {
     let databases = items(spec, "databases");
     let index = rng.random_range(0..databases.len().max(1));
     databases.get_mut(index)?.pointer_mut("/spec/pools")?.as_array_mut()
 }
 
-fn add_pool(spec: &mut Value, rng: &mut StdRng) {
+fn add_pool(spec: &mut Value, rng: &mut ChaCha12Rng) {
     let cells: Vec<String> =
         items(spec, "cells").iter().filter_map(|cell| Some(cell["name"].as_str()?.to_owned())).collect();
     let Some(pools) = pools(spec, rng) else { return };
@@ -178,7 +178,7 @@ fn add_pool(spec: &mut Value, rng: &mut StdRng) {
 }
 
 /// Changes the primary or the replicas of a random entry.
-fn change_pool(spec: &mut Value, rng: &mut StdRng, change: impl Fn(&mut Value, &mut StdRng)) {
+fn change_pool(spec: &mut Value, rng: &mut ChaCha12Rng, change: impl Fn(&mut Value, &mut ChaCha12Rng)) {
     let Some(pools) = pools(spec, rng) else { return };
     let index = rng.random_range(0..pools.len().max(1));
     let part = if rng.random() { "primary" } else { "replica" };
@@ -187,7 +187,7 @@ fn change_pool(spec: &mut Value, rng: &mut StdRng, change: impl Fn(&mut Value, &
     }
 }
 
-fn change_cell(spec: &mut Value, rng: &mut StdRng, change: impl Fn(&mut Value, &mut StdRng)) {
+fn change_cell(spec: &mut Value, rng: &mut ChaCha12Rng, change: impl Fn(&mut Value, &mut ChaCha12Rng)) {
     let cells = items(spec, "cells");
     let index = rng.random_range(0..cells.len().max(1));
     if let Some(cell) = cells.get_mut(index) {
@@ -205,7 +205,7 @@ fn release(spec: &mut Value, section: &str, cluster: &str, namespace: &str) {
 }
 
 /// Replaces the spec, except for the topology, by that of a generated cluster.
-fn rewrite(spec: &mut Value, namespace: &str, rng: &mut StdRng) {
+fn rewrite(spec: &mut Value, namespace: &str, rng: &mut ChaCha12Rng) {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &rng.random::<[u8; 32]>());
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
     let mut generated = generators::admissible().new_tree(&mut runner).unwrap().current();

@@ -64,7 +64,7 @@ impl Operator {
                 let held = self.proxy.inject(Answer::Stall, move |request| {
                     is_work(request)
                         && count
-                            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1))
+                            .try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1))
                             .is_err()
                 });
                 next.await;

@@ -83,7 +83,7 @@ impl Requests {
     /// Objects of a kind with the cluster's label, in one namespace or in all of them.
     pub async fn list(&self, resource: Resource, namespace: Option<&str>) -> Vec<Value> {
         let (api, plural, kind) = resource;
-        let within = namespace.map(|namespace| format!("/namespaces/{namespace}")).unwrap_or_default();
+        let within = namespace.map_or_default(|namespace| format!("/namespaces/{namespace}"));
         let path = format!("{api}{within}/{plural}?labelSelector=multigres.com%2Fcluster");
         let (code, mut list) = self.get(&path).await;
         assert_eq!(code, 200, "{list}");

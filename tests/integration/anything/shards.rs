@@ -3,8 +3,8 @@
 //! Other edits do not see it, and its own steps use a copy of the generator. So it does not change the other steps of
 //! older seeds.
 
-use rand::Rng;
-use rand::rngs::StdRng;
+use rand::RngExt;
+use rand::rngs::ChaCha12Rng;
 use rand::seq::IndexedRandom;
 use serde_json::{Value, json};
 
@@ -38,7 +38,7 @@ fn take(spec: &mut Value) -> Option<Value> {
 }
 
 /// Adds or removes a table group. The database comes with its first group, and goes with its last.
-pub fn change(spec: &mut Value, rng: &mut StdRng) {
+pub fn change(spec: &mut Value, rng: &mut ChaCha12Rng) {
     let mut groups = take(spec)
         .and_then(|database| database["spec"]["tableGroups"].as_array().cloned())
         .unwrap_or_default();

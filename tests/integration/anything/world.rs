@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use multigres_crds::resolve;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_operator::build::secrets;
-use rand::rngs::StdRng;
+use rand::rngs::ChaCha12Rng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 use strum::VariantArray;
 
@@ -48,7 +48,7 @@ impl Counts {
 pub struct World {
     pub seed: u64,
     pub namespace: String,
-    rng: StdRng,
+    rng: ChaCha12Rng,
     /// Objects of all specs that were ever stored.
     pub explained: BTreeSet<Key>,
     /// True if a stored spec has allowed the deletion of data.
@@ -66,13 +66,18 @@ impl World {
         Self {
             seed,
             namespace,
-            rng: StdRng::seed_from_u64(seed),
+            rng: ChaCha12Rng::seed_from_u64(seed),
             explained: BTreeSet::new(),
             allows_deletion_of_data: false,
             own_passwords: BTreeSet::new(),
             edited_a_secret: false,
             log: Vec::new(),
         }
+    }
+
+    /// A copy of the generator. A step that uses it does not change the other steps of recorded seeds.
+    fn aside(&self) -> ChaCha12Rng {
+        ChaCha12Rng::deserialize_state(&self.rng.serialize_state())
     }
 
     pub fn path(&self) -> String {
@@ -94,9 +99,7 @@ impl World {
                 let code = drift.apply(requests, &within, &mut self.rng).await;
                 self.log.push(format!("{drift:?}: {code:?}"));
                 counts.count("drift", drift.into(), code.unwrap_or(404));
-                // Use a copy of the generator, so that this step does not change the other steps of older
-                // seeds.
-                let mut aside = self.rng.clone();
+                let mut aside = self.aside();
                 if aside.random_ratio(1, 3) {
                     let code = edit_secret(requests, &self.namespace, &mut aside).await;
                     self.log.push(format!("{EDIT_SECRET}: {code}"));
@@ -126,7 +129,7 @@ impl World {
             }
         });
         let is_stored = self.store(edit.into(), &cluster["spec"], requests, counts).await;
-        let mut aside = self.rng.clone();
+        let mut aside = self.aside();
         if is_stored && aside.random_ratio(1, 6) {
             shards::change(&mut cluster["spec"], &mut aside);
             self.store(CHANGE_SHARDS, &cluster["spec"], requests, counts).await;

@@ -243,7 +243,7 @@ impl Tool {
 
     fn remedy(&self) -> String {
         format!(
-            "{name} is missing and could not be built: `make testbed` builds it and needs Go 1.26 \
+            "{name} is missing and could not be built: `make testbed` builds it and needs Go 1.27 \
              or later and a Go module proxy; or set KUBEBUILDER_ASSETS to a directory that holds {name}",
             name = self.name
         )

@@ -189,7 +189,6 @@ impl ControlPlane {
     ///
     /// Outside of a Tokio runtime.
     pub fn client(&self) -> Client {
-        #[expect(clippy::expect_used, reason = "the certificates in the configuration are the testbed's own")]
         Client::try_from(self.config.clone()).expect("the testbed's client configuration is valid")
     }
 

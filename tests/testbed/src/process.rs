@@ -155,7 +155,7 @@ impl ProcessGroup {
 
     /// The last lines of a member's output.
     pub fn last_lines(&self, name: &str) -> String {
-        self.members.iter().find(|member| member.name == name).map(Member::last_lines).unwrap_or_default()
+        self.members.iter().find(|member| member.name == name).map_or_default(Member::last_lines)
     }
 
     /// The process ids of the members.

@@ -237,7 +237,7 @@ enum Protection {
 }
 
 fn own_endpoints(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let before = cx.old.as_ref().map(endpoints).unwrap_or_default();
+    let before = cx.old.as_ref().map_or_default(endpoints);
     for &(endpoint, protection) in endpoints(&cx.new).difference(&before) {
         let name = quote(endpoint);
         report.warn(match protection {

@@ -40,7 +40,7 @@ fn check(placement: &Path<'_>, name: &str, known: &Known<BTreeSet<String>>, repo
     let Known::Yes(known) = known else { return };
     if !known.contains(name) {
         let advice = suggestion(name, known.iter().map(String::as_str));
-        let advice = advice.map(|advice| format!("; {advice}")).unwrap_or_default();
+        let advice = advice.map_or_default(|advice| format!("; {advice}"));
         let warning = format!("PriorityClass {} does not exist: no pod is created{advice}", quote(name));
         report.warn_once(&placement.field("priorityClassName"), warning);
     }

@@ -141,7 +141,7 @@ fn cells_are_there(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
         let Known::Yes(cells) = cx.lookup.cells(cx.new.namespace, cluster) else { return };
         cells
     };
-    let of_unit = unit.map(|unit| format!(" for unit {}", quote(&unit.to_string()))).unwrap_or_default();
+    let of_unit = unit.map_or_default(|unit| format!(" for unit {}", quote(&unit.to_string())));
     for cell in cx.new.spec.fields().used_cells().into_iter().filter(|cell| !there.contains(*cell)) {
         report.warn(format!(
             "MultiCell of cell {}{of_unit} in cluster {} does not exist yet",

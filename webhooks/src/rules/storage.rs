@@ -96,7 +96,7 @@ fn retained_data(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             ));
         }
     };
-    let before = cx.old.as_ref().map(View::database_names).unwrap_or_default();
+    let before = cx.old.as_ref().map_or_default(View::database_names);
     let names = if manages_databases(&cx.new) { cx.new.database_names() } else { BTreeSet::new() };
     for name in names.difference(&before) {
         let labels = labels_of(&[(labels::CLUSTER, cluster), (labels::DATABASE, name)]);

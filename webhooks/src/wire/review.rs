@@ -248,8 +248,8 @@ fn outline<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Option<T> {
 /// Reads a body that is not valid JSON as a whole, for example because of a number that cannot be represented.
 fn unparsed(body: &[u8], error: &impl Display) -> Undecodable {
     let Some(Uid { uid }) = outline(body) else { return not_a_review(error) };
-    let kind = outline(body).map(|OfKind { kind }| kind.kind).unwrap_or_default();
-    let name = outline(body).map(|Named { name }| name).unwrap_or_default();
+    let kind = outline(body).map_or_default(|OfKind { kind }| kind.kind);
+    let name = outline(body).map_or_default(|Named { name }| name);
     // This error contains the position.
     match serde_json::from_slice::<Value>(body) {
         Err(error) => malformed(&uid, Subject { kind, name }, String::new(), &error),

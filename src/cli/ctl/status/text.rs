@@ -189,7 +189,7 @@ fn row_as(depth: usize, pod: &PodState, role: &str) -> Row {
         Some(false) => "not joined",
         None => "",
     };
-    let lag = pod.lag_bytes.map(lag).unwrap_or_default();
+    let lag = pod.lag_bytes.map_or_default(lag);
     let restarts = if pod.restarts > 0 { count(pod.restarts, "restart") } else { String::new() };
     let image = pod.image.as_deref().and_then(|image| image.rsplit('/').next()).unwrap_or_default();
     let is_ready = Truth::from(pod.state == "ready");

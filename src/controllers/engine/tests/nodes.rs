@@ -122,7 +122,7 @@ impl Shard {
     fn says(&self, type_: &str) -> String {
         let shard = self.server.get("multishards", "shop", &self.child.spec.names().name()).unwrap();
         let conditions = shard["status"]["conditions"].as_array().unwrap();
-        conditions.iter().find(|one| one["type"] == type_).map(Value::to_string).unwrap_or_default()
+        conditions.iter().find(|one| one["type"] == type_).map_or_default(Value::to_string)
     }
 
     #[track_caller]

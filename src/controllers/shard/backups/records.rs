@@ -58,7 +58,7 @@ pub async fn update(
         if record.status.as_ref().is_some_and(MultigresBackupStatus::has_ended) {
             return Ok(None);
         }
-        let mut parts = record.status.as_ref().map(|status| status.shards.clone()).unwrap_or_default();
+        let mut parts = record.status.as_ref().map_or_default(|status| status.shards.clone());
         change(&mut parts);
         let status = record::status(&record, parts, &shards(cx, &record), wait, &cx.clock.now());
         if record.status.as_ref() == Some(&status) {

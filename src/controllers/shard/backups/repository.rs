@@ -40,7 +40,7 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
         primary: pooler(&state.roles, primary),
         grows: occasion.grows,
         mends: !state.is_paused && state.foreign.is_none(),
-        commits: before.map(|before| before.survey.commits.clone()).unwrap_or_default(),
+        commits: before.map_or_default(|before| before.survey.commits.clone()),
         recheck: if is_awaited { Recheck::Restore } else { Recheck::InTurn },
     };
     let (cx, shard, reference) = (cx.clone(), shard.clone(), ObjectRef::from_obj(shard));

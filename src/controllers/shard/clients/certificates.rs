@@ -63,7 +63,7 @@ async fn renew(
     }
     let is_new = checked.is_none() && !shard.is_initialized() && !secrets::may_exist(shard, cx, &name);
     let stored = if is_new { None } else { secrets::read(shard, cx, &name).await? };
-    let data = stored.map(data).unwrap_or_default();
+    let data = stored.map_or_default(data);
     note(&data);
     check_clock(cx)?;
     let renewed = peers

@@ -96,8 +96,7 @@ pub fn status(job: &str, found: &Found, is_backed_up: bool, progress: Progress) 
     let retained_bytes = record.retained_bytes.filter(|_| record.slot.is_some());
     let amount = retained_bytes
         .filter(|_| step == ImportStep::Failed)
-        .map(|bytes| format!("at least {} MiB of ", bytes / (1 << 20)))
-        .unwrap_or_default();
+        .map_or_default(|bytes| format!("at least {} MiB of ", bytes / (1 << 20)));
     let sentences = [
         record.leftovers,
         record.remark,

@@ -57,7 +57,7 @@ impl ReadySince {
 
     /// Time for which a pod has been ready. Zero if this process has not seen it ready yet.
     pub fn ready_for(&self, uid: &str, now: Moment) -> Duration {
-        self.0.lock().get(uid).map(|period| now.since(period.seen)).unwrap_or_default()
+        self.0.lock().get(uid).map_or_default(|period| now.since(period.seen))
     }
 }
 

@@ -205,7 +205,7 @@ impl Check<'_> {
         available: &[Available],
         may_update: bool,
     ) -> Result<Option<String>, Trouble> {
-        let place = database.map(|database| format!(" of database {}", quote(database))).unwrap_or_default();
+        let place = database.map_or_default(|database| format!(" of database {}", quote(database)));
         let name = format!("{}{place}", quote(&extension.name));
         let Some(need) = need(extension, available) else { return Ok(None) };
         let mut statements = match need {

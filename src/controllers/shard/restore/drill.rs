@@ -102,7 +102,7 @@ pub fn stuck(shard: &MultiShard, cx: &Context) -> Option<Timestamp> {
 /// Stores the result of a drill, and publishes an Event.
 async fn publish(shard: &MultiShard, cx: &Context, key: &ObjectKey, run: JobRun) {
     let Some((ended, passed)) = run.ended else { return };
-    let took = run.began.map(|began| ended.duration_since(began).as_secs()).unwrap_or_default();
+    let took = run.began.map_or_default(|began| ended.duration_since(began).as_secs());
     let message = if passed { None } else { job_message::read(cx, &key.namespace, &key.name).await };
     let drill = DrillStatus {
         time: Time(ended),

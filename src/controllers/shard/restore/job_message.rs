@@ -26,7 +26,7 @@ pub async fn pods(cx: &Context, namespace: &str, job: &str) -> Vec<Pod> {
     let unseen = |error: &kube::Error| {
         tracing::warn!(error = api_error::message(error), job, "its pods cannot be listed");
     };
-    let mut found = found.inspect_err(unseen).map(|found| found.items).unwrap_or_default();
+    let mut found = found.inspect_err(unseen).map_or_default(|found| found.items);
     found.sort_by_key(|pod| Reverse(pod.creation_timestamp().map(|created| created.0)));
     found
 }

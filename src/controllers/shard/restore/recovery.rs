@@ -143,7 +143,7 @@ async fn of_own(
                     Reason::Restoring,
                     format!(
                         "Job {name} looks for backups, and restores them.{}",
-                        output.map(|it| format!(" {}", it.text)).unwrap_or_default()
+                        output.map_or_default(|it| format!(" {}", it.text))
                     ),
                 ),
             })
@@ -183,7 +183,7 @@ fn objection(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
 
 /// All shards of a database come back, or none. Only a table group that is added later is new by itself.
 fn objection_among<'a>(shard: &MultiShard, others: impl Iterator<Item = &'a MultiShard>) -> Option<Trouble> {
-    let created = |shard: &MultiShard| shard.creation_timestamp().map(|time| time.0).unwrap_or_default();
+    let created = |shard: &MultiShard| shard.creation_timestamp().map_or_default(|time| time.0);
     let is_peer = |other: &&MultiShard| {
         other.spec.table_group == shard.spec.table_group
             || created(shard).duration_since(created(other)) < TOGETHER

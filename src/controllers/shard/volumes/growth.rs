@@ -89,7 +89,7 @@ fn size_of(shard: &MultiShard, pool: &ShardPool) -> Option<i64> {
 
 /// The sizes that the pools have reached: those of their claims, or of the source of a restore.
 pub fn reached(shard: &MultiShard, cx: &Context) -> BTreeMap<String, Quantity> {
-    let mut sizes = shard.status.as_ref().map(|status| status.grown_volumes.clone()).unwrap_or_default();
+    let mut sizes = shard.status.as_ref().map_or_default(|status| status.grown_volumes.clone());
     sizes.retain(|name, _| shard.spec.pools.iter().any(|pool| pool.name == *name));
     let of_source =
         source(shard, cx).and_then(|it| it.spec.pools.iter().filter_map(|pool| size_of(&it, pool)).max());

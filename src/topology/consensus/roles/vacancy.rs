@@ -87,7 +87,7 @@ pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<V
         Failure::Unreachable | Failure::Down => is_unheard,
     };
     can_elect.then(|| Vacancy {
-        primary: primary.map(|primary| primary.record.pod().to_owned()).unwrap_or_default(),
+        primary: primary.map_or_default(|primary| primary.record.pod().to_owned()),
         term,
         failure,
         is_confirmed,

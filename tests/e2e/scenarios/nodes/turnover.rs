@@ -162,8 +162,7 @@ impl<'b> Run<'b> {
         self.move_pause = self.move_pause.max(in_move);
         are_kept(&self.cluster, &before, &lost).await?;
         let times = [Some(began - start), Some(began.elapsed()), Some(pause), in_move];
-        let times =
-            times.map(|time| time.map(|time| format!("{:.1} s", time.as_secs_f64())).unwrap_or_default());
+        let times = times.map(|time| time.map_or_default(|time| format!("{:.1} s", time.as_secs_f64())));
         Ok(format!("{} | {}", self.name(victim), times.join(" | ")))
     }
 

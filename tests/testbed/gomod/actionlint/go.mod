@@ -1,6 +1,6 @@
 module multigres-testbed/actionlint
 
-go 1.26
+go 1.27
 
 require github.com/rhysd/actionlint v1.7.12
 

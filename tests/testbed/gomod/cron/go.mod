@@ -1,5 +1,5 @@
 module multigres-testbed/cron
 
-go 1.26
+go 1.27
 
 require github.com/robfig/cron/v3 v3.0.1

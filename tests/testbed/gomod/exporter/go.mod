@@ -1,6 +1,6 @@
 module multigres-testbed/exporter
 
-go 1.26
+go 1.27
 
 require github.com/prometheus-community/postgres_exporter v0.19.0
 

@@ -1,6 +1,6 @@
 module multigres-testbed/helm
 
-go 1.26
+go 1.27
 
 require helm.sh/helm/v3 v3.19.2
 

@@ -1,6 +1,6 @@
 module multigres-testbed/versitygw
 
-go 1.26
+go 1.27
 
 require (
 	github.com/Azure/azure-sdk-for-go/sdk/azcore v1.23.1 // indirect

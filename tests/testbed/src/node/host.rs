@@ -65,7 +65,7 @@ impl Host {
             await_condition(Api::<ApiNode>::all(client), &self.name, is_schedulable).await?;
             Ok(())
         };
-        machine.wait_for(KUBELET.name(), ready).await
+        machine.wait_for(KUBELET.name(), Box::pin(ready)).await
     }
 
     /// Waits until Services work. The node should exist before, because kube-proxy waits long between its checks.

@@ -97,7 +97,7 @@ impl Rule {
     fn takes(&self, request: &Request) -> bool {
         let wanted = !self.is_over() && (self.applies)(request);
         let one_less = |left: &AtomicUsize| {
-            left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
+            left.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
         };
         let taken = wanted && self.left.as_ref().is_none_or(one_less);
         if taken {

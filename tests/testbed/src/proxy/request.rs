@@ -22,9 +22,7 @@ impl Request {
             method: parts.method.to_string(),
             path: parts.uri.path().to_owned(),
             query: parts.uri.query().unwrap_or_default().to_owned(),
-            user_agent: agent
-                .map(|agent| String::from_utf8_lossy(agent.as_bytes()).into_owned())
-                .unwrap_or_default(),
+            user_agent: agent.map_or_default(|agent| String::from_utf8_lossy(agent.as_bytes()).into_owned()),
         }
     }
 

@@ -204,7 +204,7 @@ fn label_keys(path: &Path<'_>, term: &PodAffinityTerm, report: &mut Reporter<'_>
         }
         each(&path, keys, |path, name| key(path, name, report));
     }
-    let selected = term.label_selector.as_ref().map(selected_keys).unwrap_or_default();
+    let selected = term.label_selector.as_ref().map_or_default(selected_keys);
     let mut seen = HashSet::new();
     // API servers refuse the first of these mistakes in a pod template, but the other two only in each pod.
     each(&path.field("matchLabelKeys"), matched, |path, name| {

@@ -85,7 +85,7 @@ impl Watch {
         // A standby that catches up moves although its primary hangs, so it is only the second witness.
         let unwritten = self.written.still_for(seen.written, seen.now).or(replayed).unwrap_or_default();
         let is_still = unwritten.max(replayed.unwrap_or_default()) >= STILL;
-        let waited = self.tested.map(|began| seen.now.since(began)).unwrap_or_default();
+        let waited = self.tested.map_or_default(|began| seen.now.since(began));
         let waits_for = match &seen.test {
             Some(Test::Writing) => {
                 if waited.min(unwritten) >= HUNG && (seen.commits_wait || !seen.shares_connections) {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// Number of events after which no original worker is left.
 pub const ROUND: usize = 12;
