@@ -256,6 +256,16 @@ impl<'de> Visitor<'de> for ContentVisitor {
         Ok(Content::Scalar(value.into()))
     }
 
+    #[expect(clippy::cast_precision_loss, reason = "kubectl rounds such a number too")]
+    fn visit_i128<E>(self, value: i128) -> Result<Content, E> {
+        Ok(Content::Scalar((value as f64).into()))
+    }
+
+    #[expect(clippy::cast_precision_loss, reason = "kubectl rounds such a number too")]
+    fn visit_u128<E>(self, value: u128) -> Result<Content, E> {
+        Ok(Content::Scalar((value as f64).into()))
+    }
+
     fn visit_f64<E>(self, value: f64) -> Result<Content, E> {
         Ok(Content::Scalar(value.into()))
     }

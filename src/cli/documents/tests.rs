@@ -1,4 +1,6 @@
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{DirBuilderExt, symlink};
+
+use rustix::thread::{CapabilitySet, CapabilitySets, capabilities, set_capabilities};
 
 use super::*;
 
@@ -36,25 +38,26 @@ fn files_of_a_directory_are_read_in_order() {
     assert!(input.unusable.is_empty(), "{input:?}");
 }
 
-/// The path of the unreadable directory is longer than the system allows.
 #[test]
 fn an_unreadable_directory_does_not_prevent_reading_the_others() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name);
-    let deep = ["d".repeat(250).as_str(); 9].iter().collect::<PathBuf>();
-    for half in ["a", "b"] {
-        fs::create_dir_all(path(half).join(&deep)).unwrap();
-    }
-    fs::rename(path("b"), path("a").join(&deep).join("b")).unwrap();
+    fs::create_dir(path("a")).unwrap();
+    fs::DirBuilder::new().mode(0o000).create(path("a/b")).unwrap();
     for file in ["a/a.yaml", "c.yaml"] {
         fs::write(path(file), named(file)).unwrap();
     }
+    // Without its capabilities, root cannot read the directory either. Only this thread loses them.
+    let held = capabilities(None).unwrap();
+    set_capabilities(None, CapabilitySets { effective: CapabilitySet::empty(), ..held }).unwrap();
     let input = read(&[directory.path().to_owned()]);
+    set_capabilities(None, held).unwrap();
+    fs::remove_dir(path("a/b")).unwrap();
     assert_eq!(names(&input), ["a/a.yaml", "c.yaml"]);
     let [Unusable { message, absent: false, .. }] = &input.unusable[..] else {
         panic!("{:?}", input.unusable)
     };
-    assert_eq!(message, "File name too long (os error 36)");
+    assert_eq!(message, "Permission denied (os error 13)");
 }
 
 #[test]

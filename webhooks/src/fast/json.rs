@@ -1,8 +1,7 @@
 //! JSON that is tokenized once, and can then be read several times and in parts.
 //!
 //! simd-json splits the text into tokens with SIMD instructions. Each value is a sequence of tokens, so it can be
-//! skipped at no cost. The reader of simd-json can only read a whole text, with unlimited depth. The one in this
-//! module reads any value, and limits the depth.
+//! skipped at no cost. The reader of simd-json can only read a whole text. The one in this module reads any value.
 
 use std::slice::Iter;
 
@@ -12,7 +11,7 @@ use serde::de::{
 };
 use serde::forward_to_deserialize_any;
 use serde_json::Value;
-use simd_json::Tape;
+use simd_json::{Buffers, Tape};
 pub(crate) use simd_json::{Node as Token, StaticNode as Scalar};
 
 /// Maximum nesting depth. Reading is recursive, so this limits the size of the stack.
@@ -28,7 +27,9 @@ impl<'a> Parsed<'a> {
     /// # Errors
     /// If the text is not JSON, or contains a number or character that cannot be represented.
     pub fn parse(text: &'a mut [u8]) -> Result<Self, simd_json::Error> {
-        simd_json::to_tape(text).map(Self)
+        // Tokenizing is not recursive, so a value that is only skipped may have any depth.
+        let mut buffers = Buffers::with_max_depth(text.len(), usize::MAX);
+        simd_json::to_tape_with_buffers(text, &mut buffers).map(Self)
     }
 
     /// The root value.

@@ -144,6 +144,7 @@ const CORPUS: &[&str] = &[
     "a: \"\\N\"",
     "a: 18446744073709551616",
     "a: -9223372036854775809",
+    "a: 0x1ffffffffffffffff\nb: -0x1ffffffffffffffff\nc: 18_446_744_073_709_551_616",
     "a: 9007199254740993",
     "a: 9007199254740993.0",
     "a: 4.9e-325",
@@ -154,6 +155,7 @@ const CORPUS: &[&str] = &[
     "<<: {a: 1}",
     "a: =",
     "a: !x",
+    "a: !!timestamp 2026-01-02",
     "a: !<tag:yaml.org,2002:str> 1",
     "a: !!omap [x: 1]",
     "a: \u{2028}x",
@@ -167,7 +169,6 @@ const CORPUS: &[&str] = &[
 const REFUSED: &[&str] = &[
     "a: 1\na: 2\n",
     "a: {b: 1, \"b\": 2}\n",
-    "a: !!timestamp 2026-01-02",
     "a: 1.7976931348623157e309",
     "a: \u{feff}x",
     "a: \"x\u{85}y\"",
@@ -223,5 +224,7 @@ fn values_equal_those_of_a_real_kubectl() {
     }
     assert!(differences.is_empty(), "{} differ:\n{}", differences.len(), differences.join("\n"));
     assert_eq!(read_by_kubectl(REFUSED).len(), REFUSED.len());
-    assert!(REFUSED.iter().all(|text| read(text).is_err()));
+    for text in REFUSED {
+        assert!(read(text).is_err(), "{text:?}");
+    }
 }
