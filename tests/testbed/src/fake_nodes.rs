@@ -30,6 +30,9 @@ pub enum PodReadiness {
 }
 
 /// The stage of KWOK that removes deleted pods.
+///
+/// KWOK deletes by name, and its deletion ends the grace period. If it acted on that change too, a busy KWOK would
+/// delete the next pod of that name, and so on without end.
 const REMOVAL: &str = "\
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
@@ -41,8 +44,9 @@ spec:
     kind: Pod
   selector:
     matchExpressions:
-    - key: .metadata.deletionTimestamp
-      operator: Exists
+    - key: .metadata.deletionGracePeriodSeconds > 0
+      operator: In
+      values: ['true']
   next:
     finalizers:
       empty: true

@@ -103,3 +103,22 @@ async fn the_readiness_of_pods_can_be_set_by_hand() -> anyhow::Result<()> {
     await_condition(pods, "pod", is_deleted(&pod.uid().unwrap())).await?;
     Ok(())
 }
+
+/// A pod without a grace period may already be gone, and its name may belong to another pod.
+#[tokio::test]
+async fn fake_nodes_remove_only_pods_in_their_grace_period() -> anyhow::Result<()> {
+    let control_plane = ControlPlane::start(Options { fake_nodes: 1, ..Options::default() }).await?;
+    let pods: Api<Pod> = Api::namespaced(control_plane.client(), NAMESPACE);
+    for (name, seconds) in [("forced", 0), ("graceful", 30)] {
+        let pod = json!({
+            "metadata": { "name": name, "finalizers": ["example.com/hold"] },
+            "spec": { "containers": [{ "name": "main", "image": "none" }] },
+        });
+        pods.create(&PostParams::default(), &serde_json::from_value(pod)?).await?;
+        await_condition(pods.clone(), name, is_ready).await?;
+        pods.delete(name, &DeleteParams::default().grace_period(seconds)).await?;
+    }
+    await_condition(pods.clone(), "graceful", |pod: Option<&Pod>| pod.is_none()).await?;
+    assert!(pods.get_opt("forced").await?.is_some());
+    Ok(())
+}
