@@ -2,7 +2,7 @@
 //!
 //! This crate has everything that admission, the controllers and the command line share: the types, their schema and
 //! their kinds ([`v1alpha1`], [`schema`], [`kind`]), names and labels of objects ([`names`], [`labels`]), default
-//! values ([`defaults`]), revisions of the pod templates ([`revision`]), times ([`schedule`], [`window`]), and the resolution of
+//! values ([`defaults`]), formats of earlier releases ([`migration`]), times ([`schedule`], [`window`]), and the resolution of
 //! a cluster into its children ([`resolve`]).
 //! It is pure and does no I/O.
 
@@ -10,6 +10,7 @@ pub mod address;
 pub mod defaults;
 pub mod kind;
 pub mod labels;
+pub mod migration;
 pub mod names;
 pub mod parameter;
 pub mod quantity;

@@ -338,6 +338,7 @@ async fn view(
         troubles: troubles.iter().cloned().chain(out_of_space).collect(),
         paused: paused(cluster),
         changes: None,
+        upgrade: None,
     }
 }
 

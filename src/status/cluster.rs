@@ -11,7 +11,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{Children, image_tag};
 use multigres_crds::v1alpha1::*;
-use multigres_crds::with_child_type;
+use multigres_crds::{migration, with_child_type};
 
 use self::conditions::cluster_conditions;
 use super::backups::over_all;
@@ -40,6 +40,8 @@ pub struct ClusterView {
     pub paused: bool,
     /// The changes of a cluster with windows or rehearsals.
     pub changes: Option<ChangesStatus>,
+    /// The rollout that follows an upgrade of the operator.
+    pub upgrade: Option<UpgradeStatus>,
 }
 
 /// Reported state of one child of any kind.
@@ -105,6 +107,8 @@ pub fn cluster_status(view: &ClusterView) -> (MultigresClusterStatus, Vec<Condit
         rollout: rollout(&children),
         children: references(children),
         changes: view.changes.clone(),
+        upgrade: view.upgrade.clone(),
+        format: Some(migration::FORMAT),
     };
     (status, conditions)
 }

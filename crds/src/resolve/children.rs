@@ -14,7 +14,7 @@ use crate::kind::ChildKind;
 use crate::labels::{Component, Labels};
 use crate::revision::{Addition, Feature};
 use crate::v1alpha1::*;
-use crate::{address, defaults, names, revision};
+use crate::{address, defaults, migration, names};
 
 /// The children of all managed sections.
 pub fn children(cluster: &MultigresCluster) -> Children {
@@ -113,10 +113,7 @@ impl<'a> ChildResolver<'a> {
                 image_pull_policy: spec.image_pull_policy,
                 assigned_user_ids: spec.assigned_user_ids.filter(|is_assigned| *is_assigned),
                 restarted_at: spec.restarted_at.clone(),
-                // The field is absent for the first revision. So an operator that supports revisions does not change
-                // the children of older clusters.
-                workload_revision: spec.workload_revision.filter(|revision| *revision > revision::FIRST),
-                // The field is absent if there are no policies, for the same reason.
+                workload_revision: Some(migration::FORMAT),
                 network_policy: spec.network_policy.clone().filter(|policy| policy.enabled == Some(true)),
                 observability: pod_observability(spec),
                 internal_tls_secret_ref: internal_tls(cluster),

@@ -88,3 +88,37 @@ impl ChangesStatus {
         !self.waiting.is_empty()
     }
 }
+
+/// The rollout that gives a cluster the pods and values of a newer operator.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct UpgradeStatus {
+    /// `Blocked` until a person takes the step in `message`, and then `AwaitingApproval`, `AwaitingWindow`, `AwaitingTurn`,
+    /// `RollingOut` and `BackingUp`.
+    pub phase: UpgradePhase,
+    /// The cause of the wait, and the step that ends it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub message: String,
+    /// True once the annotation `multigres.com/approve` has had the id of the upgrade.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub approved: bool,
+}
+
+/// The phases of an upgrade, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
+pub enum UpgradePhase {
+    Blocked,
+    AwaitingApproval,
+    AwaitingWindow,
+    AwaitingTurn,
+    RollingOut,
+    BackingUp,
+}
+
+impl UpgradeStatus {
+    /// True until the rollout begins.
+    pub fn waits(&self) -> bool {
+        self.phase < UpgradePhase::RollingOut
+    }
+}

@@ -81,7 +81,7 @@ pub struct PodSettings {
     /// Replaces all pods, one at a time, whenever the value changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restarted_at: Option<Time>,
-    /// Revision of the pod templates. Default: 1.
+    /// Format in which the operator has written the child. It has no effect in a child that you manage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub workload_revision: Option<i32>,

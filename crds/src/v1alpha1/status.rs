@@ -8,7 +8,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::changes::ChangesStatus;
+use super::changes::{ChangesStatus, UpgradeStatus};
 use super::import::ImportStatus;
 use super::unit::ShardAddress;
 
@@ -138,9 +138,15 @@ pub struct MultigresClusterStatus {
     /// Progress of the current rollout. Absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<RolloutStatus>,
-    /// The changes that wait. Absent without `windows` or `rehearse` in `spec.changes`.
+    /// The changes that wait. Absent without `spec.changes`, unless an upgrade waits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changes: Option<ChangesStatus>,
+    /// The rollout that follows an upgrade of the operator. Absent once it has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<UpgradeStatus>,
+    /// Format in which the operator stores the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format: Option<i32>,
 }
 
 /// The facts about a cluster that `kubectl get` shows.
