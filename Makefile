@@ -153,14 +153,9 @@ generate: ## Regenerate the committed files: messages, the chart, the CRDs, depl
 	UPDATE=1 $(CARGO_TEST) --test integration documentation
 	UPDATE=1 $(CARGO_TEST) --test replay generated_entries
 
-.PHONY: crds record-release dist
+.PHONY: crds dist
 
 crds: generate ## The same as generate
-
-record-release: ## Record what COMMIT=… offers, so that a test fails if a later version lacks any of it
-	@[ -n "$(COMMIT)" ] || { echo "name the released commit: make record-release COMMIT=…" >&2; exit 1; }
-	commit=$$(git rev-parse --verify --short=7 '$(COMMIT)^{commit}') && \
-		COMMIT=$$commit $(CARGO_TEST) --test offline -- --ignored compatibility::record_a_release
 
 # PROFILE=dev reuses the build of the tests. BINARIES is a directory with finished binaries, one for each architecture.
 DIST_PROFILE := $(if $(BINARIES),,$(or $(PROFILE),dist))

@@ -139,7 +139,7 @@ fn imports(modules: &BTreeMap<String, String>) -> BTreeMap<String, BTreeSet<Stri
     let mut all = BTreeMap::new();
     for (module, text) in modules {
         let mut used: BTreeSet<String> = used_paths(text).iter().map(|path| home(module, path)).collect();
-        used.retain(|other| !is_within(module, other) && !other.ends_with("/deprecated"));
+        used.retain(|other| !is_within(module, other));
         all.insert(module.clone(), used);
     }
     all

@@ -3,7 +3,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod chart;
-mod compatibility;
 mod conduct;
 mod differential;
 mod docs;

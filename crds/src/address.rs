@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
 
-pub use crate::deprecated::address::*;
 use crate::names;
 
 /// Names of the connecting machine itself, which every pod has in its `/etc/hosts`.

@@ -1,7 +1,5 @@
 //! Default values of fields that are numbers or texts: images, sizes, ports.
 
-pub use crate::deprecated::defaults::*;
-
 /// Image of etcd.
 pub const ETCD_IMAGE: &str = "gcr.io/etcd-development/etcd:v3.6.6";
 /// Image of multiadmin, multiorch, multigateway and multipooler.

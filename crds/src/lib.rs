@@ -22,7 +22,6 @@ pub mod schema;
 pub mod v1alpha1;
 pub mod window;
 
-mod deprecated;
 mod fast;
 
 pub use fast::ShortString;

@@ -20,7 +20,6 @@ mod shards;
 mod topology;
 mod units;
 
-pub use crate::deprecated::resolve::*;
 pub use backup_sizes::{gibibytes, kept_full_backups, suitable_size};
 pub use backups::{
     backup, backup_limit, backup_location, backup_setting, configured_backup_location, default_backup,

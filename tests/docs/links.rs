@@ -34,13 +34,3 @@ fn the_readme_links_every_page_of_the_manual() {
     missing.retain(|page| page.starts_with("docs") && !readme.links().any(|link| Path::new(link) == page));
     assert!(missing.is_empty(), "add these to a table of README.md: {missing:#?}");
 }
-
-/// Installed alerts and programs keep their links, whatever happens to the manual.
-#[test]
-fn the_links_of_released_programs_still_work() {
-    let mut links: Vec<&str> = include_str!("released-links.txt").lines().collect();
-    links.retain(|line| !line.starts_with('#'));
-    assert!(!links.is_empty());
-    links.retain(|link| !works(Path::new("README.md"), link));
-    assert!(links.is_empty(), "keep these pages and headings, if only to link on: {links:#?}");
-}

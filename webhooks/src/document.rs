@@ -16,7 +16,6 @@ use serde::de::{self, DeserializeOwned};
 use serde_json::{Value, json};
 use serde_path_to_error::Segment;
 
-pub use crate::deprecated::in_document::*;
 use crate::document::path::{FieldPath, PathSet};
 use crate::document::schema::{Schema, Strictness, Violation, ViolationOrigin};
 use crate::fast::json::{self, Json};

@@ -20,10 +20,7 @@ pub mod verdict;
 pub mod warm;
 pub mod wire;
 
-mod deprecated;
 mod lazy;
-
-pub use deprecated::*;
 
 #[cfg(test)]
 mod testing;

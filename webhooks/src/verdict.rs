@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use json_patch::Patch;
 
-pub use crate::deprecated::in_verdict::*;
 use crate::report::{Cause, Report};
 
 /// The decision about a request.

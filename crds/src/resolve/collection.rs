@@ -29,12 +29,6 @@ impl Children {
         K::among(self).iter().chain(K::further(self))
     }
 
-    /// The children of one kind, without the topology servers of cells and the orchestrators of units.
-    #[deprecated(note = "use `all`")]
-    pub fn of<K: ChildType>(&self) -> &[K] {
-        K::among(self)
-    }
-
     /// The orchestrators of all topology roots.
     pub fn orchs_mut(&mut self) -> impl Iterator<Item = &mut MultiOrch> {
         self.orch.iter_mut().chain(&mut self.unit_orchs)

@@ -26,7 +26,6 @@ mod topo_server;
 mod unit;
 mod volumes;
 
-pub use crate::deprecated::v1alpha1::*;
 pub use backup::*;
 pub use changes::*;
 pub use cluster::*;

@@ -44,9 +44,6 @@ pub struct Rule {
     pub id: &'static str,
     /// True if the CRD enforces it too, so that it holds even without the webhooks.
     pub in_crd: bool,
-    /// Always the first version, also for later rules.
-    #[deprecated(note = "it says nothing about the rule")]
-    pub since: &'static str,
     pub(crate) summary: &'static str,
     pub(crate) checks: Checks,
 }
@@ -101,12 +98,10 @@ macro_rules! rule {
         $({ $($block:ident: $field_check:path),+ $(,)? })? $(,)? $($of:ident: $check:path),* $(,)?
     ], $($summary:literal),+) => {
         $(#[doc = $summary])+
-        #[allow(deprecated, reason = "the field `since`")]
         #[allow(clippy::needless_update, reason = "a rule may check every field there is")]
         pub(crate) const $id: $crate::engine::rule::Rule = $crate::engine::rule::Rule {
             id: stringify!($id),
             in_crd: $in_crd,
-            since: $crate::deprecated::SINCE,
             summary: concat!($($summary),+),
             checks: $crate::engine::rule::Checks {
                 $(fields: $crate::engine::fields::FieldChecks {
@@ -125,16 +120,12 @@ pub(crate) use rule;
 pub struct Guard {
     /// Identifier in the documentation.
     pub id: &'static str,
-    /// Always the first version, also for later rules.
-    #[deprecated(note = "it says nothing about the rule")]
-    pub since: &'static str,
     summary: &'static str,
 }
 
 impl Guard {
-    #[expect(deprecated, reason = "the field `since`")]
     pub(crate) const fn new(id: &'static str, summary: &'static str) -> Self {
-        Self { id, since: crate::deprecated::SINCE, summary }
+        Self { id, summary }
     }
 
     /// The rule in one sentence.

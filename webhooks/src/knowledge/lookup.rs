@@ -94,13 +94,6 @@ pub trait Lookup: Send + Sync + 'static {
 
     /// The other clusters that may conflict with this one.
     fn neighbors(&self, of: &Footprint) -> Known<Vec<Arc<Neighbor>>> {
-        #[expect(deprecated, reason = "an implementation may have only the other spelling")]
-        self.neighbours(of)
-    }
-
-    /// The same in another spelling.
-    #[deprecated(note = "implement and call `neighbors`")]
-    fn neighbours(&self, of: &Footprint) -> Known<Vec<Arc<Neighbor>>> {
         let _ = of;
         Known::NotYet
     }
