@@ -1,5 +1,5 @@
-//! The arbiter of a shard: [`decide_with`] gets a [`ShardState`], further [`Facts`] and a [`ShardMemory`], and returns a
-//! [`Plan`] with at most one [`Action`].
+//! The arbiter of a shard: [`decide()`] gets a [`ShardState`] and a [`ShardMemory`], and returns a [`Decision`] with at most
+//! one [`Action`].
 //!
 //! `election`, `depose`, `handover`, `repoint_standby`, `cohort`, `repair`, `nodes`, `password`, `rollout` and `backup` only propose
 //! actions. Each asks [`may_go`] before it proposes to disrupt an instance.
@@ -10,7 +10,6 @@ mod cohort;
 mod decide;
 mod depose;
 mod election;
-mod facts;
 mod handover;
 mod hold;
 mod in_place;
@@ -34,13 +33,11 @@ mod work;
 pub use action::{Action, Cause, Outcome};
 pub use backup::{Activity, BackupRequest, BackupStep, BackupTask, Backups, ROLLOUT_TIMEOUT, SILENCE};
 pub use cohort::Departure;
-pub use decide::{Decision, Plan, decide, decide_with};
-pub use facts::Facts;
+pub use decide::{Decision, decide};
 pub use handover::{Answer, Handovers};
-pub use hold::{Hold, MissingSlots};
 pub use memory::ShardMemory;
 pub use routes::{PrimaryRoute, ReadRoutes};
 pub use safety::{Purpose, may_go};
 pub use state::{Growth, NewRoot, Outdated, Password, Pod, Pool, ShardState};
-pub use wait::{BackupWait, Wait};
+pub use wait::{BackupWait, MissingSlots, Wait};
 pub use work::Work;

@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use multigres_crds::v1alpha1::{MultiShard, MultiShardStatus, TopologyReference};
-use multigres_planner::shard::{Action, Activity, decide_with};
+use multigres_planner::shard::{Action, Activity, decide};
 
 use self::clients::routes;
 use self::instances::{act, first_standbys, joined, primary};
@@ -42,25 +42,24 @@ impl Child for MultiShard {
 
     async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Self::Findings, Report) {
         let mut seen = observe::observe(self, cx, pass.built).await;
-        let mut plan =
-            cx.memory.with(self, |known| decide_with(&mut seen.state, &seen.facts, &mut known.planner));
+        let mut decision = cx.memory.with(self, |known| decide(&mut seen.state, &mut known.planner));
         // The primary's Service moves first, because clients wait, and because the action may end the primary.
         routes::hurry(self, cx, &seen.state.roles, seen.asked).await;
         primary::watch(self, cx, &seen.state.roles).await;
         // A repair is taken while the snapshot is fresh. A step of a rollout needs the objects of its spec.
-        let is_planned = plan.decision.action.as_ref().is_some_and(Action::is_planned);
-        let has_repaired = !is_planned && act::attempt(self, cx, pass, &mut seen, &plan).await;
-        let (restore, import) = objects::apply(self, cx, pass, &seen, &plan.decision).await;
+        let is_planned = decision.action.as_ref().is_some_and(Action::is_planned);
+        let has_repaired = !is_planned && act::attempt(self, cx, pass, &mut seen, &decision).await;
+        let (restore, import) = objects::apply(self, cx, pass, &seen, &decision).await;
         pass.result.troubles.extend(routes::follow(self, cx, &seen, import.as_ref()).await);
         import::guard_slot(self, cx, import.as_ref()).await;
         // The inspection notes the poolers' role on each volume. The next pod of an instance needs that note.
         joined::inspect(self, cx, &seen.state).await;
-        if has_repaired || (is_planned && act::attempt(self, cx, pass, &mut seen, &plan).await) {
-            plan.decision.activity = Activity::Steps;
+        if has_repaired || (is_planned && act::attempt(self, cx, pass, &mut seen, &decision).await) {
+            decision.activity = Activity::Steps;
         }
-        let done = upkeep::of_database(self, cx, pass, &seen, &plan.decision, (restore, import)).await;
-        let readings = readings::follow(self, cx, &mut seen, &mut plan.decision, &done).await;
-        status::report(self, seen, plan, done, readings)
+        let done = upkeep::of_database(self, cx, pass, &seen, &decision, (restore, import)).await;
+        let readings = readings::follow(self, cx, &mut seen, &mut decision, &done).await;
+        status::report(self, seen, decision, done, readings)
     }
 
     fn status_from(&self, survey: &Survey, findings: Self::Findings, parts: StatusParts) -> Self::Status {

@@ -10,8 +10,7 @@ use std::time::Duration;
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::ShardBackup;
 
-use super::{Action, BackupWait, Facts, ShardState};
-use crate::Reason;
+use super::{Action, BackupWait, ShardState};
 use crate::backup::limit::{is_overdue, since};
 pub use crate::times::SILENCE;
 
@@ -154,11 +153,7 @@ impl Activity {
 }
 
 /// Proposes the next step for the requests, or says what they wait for. None if there are no requests.
-pub(super) fn propose(
-    shard: &ShardState,
-    facts: &Facts,
-    activity: Activity,
-) -> Option<Result<Action, BackupWait>> {
+pub(super) fn propose(shard: &ShardState, activity: Activity) -> Option<Result<Action, BackupWait>> {
     let requests = &shard.backups.requests;
     let can_wait = |request: &BackupRequest| !(shard.backups.is_urgent && request.from_primary);
     let first =
@@ -174,11 +169,8 @@ pub(super) fn propose(
         && first.part.is_some()
     {
         Ok(BackupStep::GiveUp { record: first.record.clone() })
-    } else if facts.is_server_away {
-        // `BackupWait` is released, and only this variant has a reason and a message of its own.
-        let message =
-            "the server of the backup volume is away; see the condition BackedUp of the cluster".to_owned();
-        Err(BackupWait::Foreign { reason: Reason::RepositoryUnusable, message })
+    } else if shard.is_server_away {
+        Err(BackupWait::ServerAway)
     } else {
         take(shard, first, activity)
     };

@@ -6,7 +6,7 @@ use std::time::Duration;
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::Switchover;
 
-use super::{Action, Activity, Cause, Facts, Pod, Purpose, ShardMemory, ShardState, Wait, hold, may_go};
+use super::{Action, Activity, Cause, Pod, Purpose, ShardMemory, ShardState, Wait, hold, may_go};
 use crate::Moment;
 use crate::roles::HiddenFault;
 
@@ -194,9 +194,8 @@ fn switch(
 
 /// Proposes to move the primary to a preferred pool. Each move doubles the wait for the next one, so that a pool
 /// which fails again and again does not interrupt the shard each time.
-pub(super) fn to_preferred(shard: &ShardState, facts: &Facts, memory: &ShardMemory) -> Option<Action> {
-    let stays =
-        facts.is_window_closed || shard.importer.is_some() || hold::slots_prevent_failback(shard, facts);
+pub(super) fn to_preferred(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
+    let stays = shard.is_window_closed || shard.importer.is_some() || hold::slots_prevent_failback(shard);
     let from = primary(shard).filter(|pod| !stays && !is_preferred(shard, pod))?;
     let moves = memory.tenure.failbacks.map_or(0, |attempts| attempts.count);
     let wait = shard.handovers.failback_after.saturating_mul(2_u32.saturating_pow(moves));

@@ -1,12 +1,12 @@
 //! Moves a standby that shares its node with another voter, and replaces an instance whose volume is lost with its node.
 
 use super::state::Membership;
-use super::{Action, Cause, Facts, Password, Pod, Purpose, ShardState, may_go};
+use super::{Action, Cause, Password, Pod, Purpose, ShardState, may_go};
 
 /// Proposes a new volume for an instance. The primary has each acknowledged commit, so the lost one has none of its own.
-pub(super) fn replacement(shard: &ShardState, facts: &Facts) -> Option<Action> {
+pub(super) fn replacement(shard: &ShardState) -> Option<Action> {
     let is_lost = |pod: &&Pod| {
-        facts.lost_volumes.contains(&pod.uid) && !(pod.running || pod.terminating || shard.is_leaving(pod))
+        shard.lost_volumes.contains(&pod.uid) && !(pod.running || pod.terminating || shard.is_leaving(pod))
     };
     let can_start =
         shard.backups.can_be_copied() && shard.foreign.is_none() && shard.password != Password::Missing;
@@ -17,9 +17,9 @@ pub(super) fn replacement(shard: &ShardState, facts: &Facts) -> Option<Action> {
 }
 
 /// Proposes to evict a standby, so that it gets another node. Unlike a rollout, this never lets writes wait.
-pub(super) fn relocation(shard: &ShardState, facts: &Facts) -> Option<Action> {
-    let pod = shard.pods.iter().find(|pod| facts.misplaced.as_ref() == Some(&pod.uid))?;
-    (!facts.is_window_closed && is_spare(shard, pod)).then(|| Action::end(pod, Cause::NotPreferred))
+pub(super) fn relocation(shard: &ShardState) -> Option<Action> {
+    let pod = shard.pods.iter().find(|pod| shard.misplaced.as_ref() == Some(&pod.uid))?;
+    (!shard.is_window_closed && is_spare(shard, pod)).then(|| Action::end(pod, Cause::NotPreferred))
 }
 
 /// True for a working standby that can get a new pod now, while no write waits for it.

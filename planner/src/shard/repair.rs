@@ -21,7 +21,7 @@ use std::time::Duration;
 use super::in_place::InPlace;
 use super::nodes::is_spare;
 use super::work::Steps;
-use super::{Action, Cause, Facts, Outcome, Pod, Purpose, ShardMemory, ShardState, may_go};
+use super::{Action, Cause, Outcome, Pod, Purpose, ShardMemory, ShardState, may_go};
 use crate::Moment;
 use crate::roles::PoolerState;
 use crate::times::LOST_AFTER;
@@ -252,7 +252,7 @@ pub(super) fn left_to_a_person(shard: &ShardState, memory: &ShardMemory) -> Opti
 }
 
 /// Proposes to restart a deadlocked pooler, or a hung primary. A handover or a rewind may be waiting for it.
-pub(super) fn of_deadlocked(shard: &ShardState, facts: &Facts, memory: &ShardMemory) -> Option<Action> {
+pub(super) fn of_deadlocked(shard: &ShardState, memory: &ShardMemory) -> Option<Action> {
     let losses = &memory.losses;
     let is_due = |(pod, member): &(&Pod, &PoolerState)| {
         let patience = if member.is_deposed { DEPOSED_DEADLOCKED_AFTER } else { DEADLOCKED_AFTER };
@@ -260,14 +260,14 @@ pub(super) fn of_deadlocked(shard: &ShardState, facts: &Facts, memory: &ShardMem
         locked_up.is_some_and(|since| shard.now.since(since) >= patience)
             && may_go(shard, &pod.name, Purpose::Revive).is_ok()
     };
-    let pod = not_following(shard).find(is_due).map(|(pod, _)| pod).or_else(|| hung(shard, facts, memory))?;
+    let pod = not_following(shard).find(is_due).map(|(pod, _)| pod).or_else(|| hung(shard, memory))?;
     Some(Action::end(pod, Cause::Deadlocked))
 }
 
 /// The hung primary, if it is due. It ends before the election, because an orchestrator that still reaches it would try to repair
 /// its successor. If the others cannot take over, a restart helps less, so its disk gets more time.
-fn hung<'s>(shard: &'s ShardState, facts: &Facts, memory: &ShardMemory) -> Option<&'s Pod> {
-    let pod = shard.pods.iter().find(|pod| facts.hung.as_ref() == Some(&pod.uid) && !pod.terminating)?;
+fn hung<'s>(shard: &'s ShardState, memory: &ShardMemory) -> Option<&'s Pod> {
+    let pod = shard.pods.iter().find(|pod| shard.hung.as_ref() == Some(&pod.uid) && !pod.terminating)?;
     let is_due = shard.has_copies_without(&pod.name)
         || shard.roles.primary.as_ref().is_some_and(|primary| *primary != pod.name)
         || memory.without_primary(shard.now) >= LOST_AFTER;
@@ -276,8 +276,8 @@ fn hung<'s>(shard: &'s ShardState, facts: &Facts, memory: &ShardMemory) -> Optio
 
 /// Proposes to restart a standby whose pooler refuses queries. A pooler stops serving when it is demoted. If the demotion then
 /// fails, as on a full volume, it can follow the next primary and still never serve again (Multigres v0.1.0).
-pub(super) fn of_refusing(shard: &ShardState, facts: &Facts) -> Option<Action> {
-    let pod = shard.pods.iter().find(|pod| facts.refusing.as_ref() == Some(&pod.uid))?;
+pub(super) fn of_refusing(shard: &ShardState) -> Option<Action> {
+    let pod = shard.pods.iter().find(|pod| shard.refusing.as_ref() == Some(&pod.uid))?;
     is_spare(shard, pod).then(|| Action::end(pod, Cause::Deadlocked))
 }
 

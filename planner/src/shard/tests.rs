@@ -198,7 +198,6 @@ fn outcome(mut shard: ShardState, change: impl FnOnce(&mut ShardState)) -> Strin
 /// Passes over a shard, whose actions change nothing unless a test does.
 struct Passes {
     shard: ShardState,
-    facts: Facts,
     memory: ShardMemory,
     outcome: Outcome,
 }
@@ -206,14 +205,14 @@ struct Passes {
 impl Passes {
     fn new(mut shard: ShardState, change: impl FnOnce(&mut ShardState)) -> Self {
         change(&mut shard);
-        Self { shard, facts: Facts::default(), memory: ShardMemory::default(), outcome: Outcome::Done }
+        Self { shard, memory: ShardMemory::default(), outcome: Outcome::Done }
     }
 
     /// One pass at a second. An ended pod is replaced at once, and a rewind ends at once.
     fn at(&mut self, second: u64) -> Decision {
         let now = Moment(Duration::from_secs(second));
         self.shard.now = now;
-        let decision = decide_with(&mut self.shard, &self.facts, &mut self.memory).decision;
+        let decision = decide(&mut self.shard, &mut self.memory);
         let Some(action) = &decision.action else { return decision };
         self.memory.note(action, self.outcome, now);
         match action {

@@ -78,6 +78,12 @@ pub enum Wait {
         /// Number of wanted ones.
         desired: i32,
     },
+    /// The consensus is lost. No action would help, and a new pod would not know the last rule.
+    Consensus,
+    /// A pod may be in a long step, as after a restart of the operator.
+    UnreadLog(String),
+    /// The successor of the primary still copies slots.
+    Slots(MissingSlots),
 }
 
 impl Wait {
@@ -89,6 +95,8 @@ impl Wait {
             Self::Archive(_) => Reason::AwaitingArchive,
             Self::Import(_) => Reason::AwaitingImport,
             Self::Growth(_) => Reason::AwaitingVolumeGrowth,
+            Self::Consensus => Reason::ConsensusLost,
+            Self::Slots(_) => Reason::AwaitingSlots,
             Self::Foreign(reason, _) => *reason,
             Self::NoPrimary { .. } | Self::NoAnswer(_) => Reason::AwaitingTopology,
             Self::Copies(_) | Self::Shrink { .. } => Reason::AwaitingQuorum,
@@ -166,6 +174,32 @@ impl fmt::Display for Wait {
                 "pool {pool} has {existing} instances and needs only {desired}, but the scale-down waits: too few \
                  other instances follow the primary; repair those first"
             ),
+            Self::Consensus => f.write_str("no instance is changed until the tables of Multigres are back"),
+            Self::UnreadLog(pod) => {
+                write!(f, "pod {pod} is replaced unless its log shows that it replays WAL")
+            }
+            Self::Slots(slots) => {
+                write!(f, "the switchover waits up to three minutes for pod {} to copy {slots}", slots.pod)
+            }
+        }
+    }
+}
+
+/// The logical slots that the successor of the primary lacks. It is displayed as their names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MissingSlots {
+    /// Name of the successor's pod.
+    pub pod: String,
+    /// Names of the slots. Empty if the primary has not listed them.
+    pub names: Vec<String>,
+}
+
+impl fmt::Display for MissingSlots {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.names.split_at(self.names.len().min(10)) {
+            ([], _) => f.write_str("the slots"),
+            (first, []) => f.write_str(&first.join(", ")),
+            (first, rest) => write!(f, "{} and {} more", first.join(", "), rest.len()),
         }
     }
 }
@@ -187,6 +221,9 @@ pub enum BackupWait {
         /// The problem, and what to do.
         message: String,
     },
+    /// The server of the backup volume does not serve the primary.
+    #[strum(to_string = "the server of the backup volume is away; see the condition BackedUp of the cluster")]
+    ServerAway,
     /// An instance works on the backups.
     #[strum(to_string = "a backup of the shard is being taken")]
     Busy,
@@ -220,6 +257,7 @@ impl BackupWait {
             Self::Paused => Reason::Paused,
             Self::NoData => Reason::Unavailable,
             Self::Foreign { reason, .. } => *reason,
+            Self::ServerAway => Reason::RepositoryUnusable,
             Self::Busy | Self::Silent { .. } => Reason::AwaitingBackup,
             Self::NoPooler => Reason::TopologyUnknown,
             Self::Step | Self::Rollout => Reason::AwaitingRollout,

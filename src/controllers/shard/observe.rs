@@ -11,7 +11,7 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 use multigres_crds::{defaults, labels};
 use multigres_planner::Moment;
-use multigres_planner::shard::{Facts, Handovers, NewRoot, ShardState};
+use multigres_planner::shard::{Handovers, NewRoot, ShardState};
 
 use self::instances::Instances;
 use super::inspection::slots::{self, Slots};
@@ -30,7 +30,6 @@ use crate::topology::Roles;
 pub struct Seen {
     /// The input of the planner.
     pub state: ShardState,
-    pub facts: Facts,
     pub nodes: Nodes,
     pub server: backups::ServerPlan,
     /// The logical slots, once the primary has listed them.
@@ -67,7 +66,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     let configuration = Configuration::of(&shard.spec);
     let Instances { pools, pods, labeled, is_stale, rewritten } =
         Instances::of(shard, cx, manifests, configuration.as_ref());
-    let state = ShardState {
+    let mut state = ShardState {
         now: cx.clock.moment(),
         time: cx.clock.now().0,
         is_paused: shard.spec.paused,
@@ -82,8 +81,6 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         pools,
         pods,
         is_stale,
-        has_new_cohort: false,
-        is_rejoining: false,
         password: password.state(),
         growth: volumes::growing(shard, cx),
         handovers,
@@ -94,24 +91,25 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         foreign: backups::stranger(shard, cx).map(|trouble| (trouble.reason, trouble.message)),
         backups: backups::observe(shard, cx, &roles),
         roles,
+        ..ShardState::default()
     };
+    // The other facts are found with the help of these.
     let server = backups::plan_server(shard, cx, manifests, &state, &labeled).await;
     space::note(shard, cx, &state);
-    let (mut facts, slots) = (Facts::default(), slots::compare(shard, cx, &state));
-    facts.is_consensus_lost = cx.memory.with(shard, |known| known.inspection.is_consensus_lost());
-    facts.hung = commits::hung_uid(shard, cx);
-    facts.refusing =
+    let slots = slots::compare(shard, cx, &state);
+    state.is_consensus_lost = cx.memory.with(shard, |known| known.inspection.is_consensus_lost());
+    state.hung = commits::hung_uid(shard, cx);
+    state.refusing =
         cx.memory.with(shard, |known| known.inspection.refusing(&state).map(|pod| pod.uid.clone()));
-    facts.is_server_away = server.is_away;
-    facts.is_window_closed = window::closed_until(shard, cx).is_some();
-    facts.unread_logs = long_steps::unread_logs(shard, cx, &state);
-    facts.are_slots_unknown = shard.spec.has_slot_failover() && slots.is_none();
-    facts.missing_slots = slots.as_ref().map_or_default(|slots| slots.missing.clone());
+    state.is_server_away = server.is_away;
+    state.is_window_closed = window::closed_until(shard, cx).is_some();
+    state.unread_logs = long_steps::unread_logs(shard, cx, &state);
+    state.are_slots_unknown = shard.spec.has_slot_failover() && slots.is_none();
+    state.missing_slots = slots.as_ref().map_or_default(|slots| slots.missing.clone());
     let nodes = Nodes::of(shard, cx, &state, &labeled).await;
-    nodes.add_to(&mut facts);
+    nodes.add_to(&mut state);
     Seen {
         state,
-        facts,
         nodes,
         server,
         slots,

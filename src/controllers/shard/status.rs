@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
-use multigres_planner::shard::{Answer, Decision, Plan, ShardState, Wait};
+use multigres_planner::shard::{Answer, Decision, ShardState, Wait};
 
 use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
@@ -27,7 +27,7 @@ use crate::topology::Roles;
 pub fn report(
     shard: &MultiShard,
     Seen { state, pods, slots, nodes, server, rewritten: containers, .. }: Seen,
-    Plan { decision, hold, .. }: Plan,
+    decision: Decision,
     Done {
         restore,
         import,
@@ -82,7 +82,7 @@ pub fn report(
     });
     let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
     let stuck = stuck_pod(&pods, state.time).filter(|_| !is_moving);
-    let wait = decision.rollout_wait.or_else(|| state.growth.clone().map(Wait::Growth));
+    let wait = decision.hold.or(decision.rollout_wait).or_else(|| state.growth.clone().map(Wait::Growth));
     let report = Report {
         troubles: troubles.into_iter().chain(import.as_ref().and_then(import::trouble)).collect(),
         requirements: [serving]
@@ -94,7 +94,6 @@ pub fn report(
         awaits: readings
             .steps
             .or(stuck)
-            .or_else(|| hold.map(|hold| (hold.reason(), hold.to_string())))
             .or_else(|| wait.map(|wait| (wait.reason(), wait.to_string())))
             .or_else(|| server.awaits())
             .or(inspected.reload.awaits),

@@ -43,7 +43,7 @@ pub async fn of_database(
     decision: &Decision,
     (restore, import): (RestoreReport, Option<ImportStatus>),
 ) -> Done {
-    let Seen { state, facts, sizes, nodes, .. } = seen;
+    let Seen { state, sizes, nodes, .. } = seen;
     gateway_connections::announce(shard, cx, &state.roles).await;
     let growth = growth::keep_up(shard, cx, state, sizes.clone(), restore.needed_bytes).await;
     reserve::keep_free(shard, cx, state).await;
@@ -51,7 +51,7 @@ pub async fn of_database(
     pass.result.troubles.extend(register_poolers(shard, cx, &decision.unregistered).await.err());
     let is_closed = cx.memory.with(shard, |known| known.inspection.is_taken_over());
     let (extensions, logins) =
-        if import::is_unfinished(import.as_ref()) || facts.is_consensus_lost || is_closed {
+        if import::is_unfinished(import.as_ref()) || state.is_consensus_lost || is_closed {
             Default::default()
         } else {
             (extensions::apply(shard, cx, state).await, logins::apply(shard, cx, &state.roles).await)

@@ -8,7 +8,7 @@ fn with_lost_volume(change: Change) -> Passes {
         shard.backups.restorable = Some(Ok(()));
         change(shard);
     });
-    passes.facts.lost_volumes.insert("b-0".to_owned());
+    passes.shard.lost_volumes.insert("b-0".to_owned());
     passes
 }
 
@@ -49,7 +49,7 @@ fn a_standby_moves_only_if_no_write_waits_for_it() {
     for (index, (pod, change, expected)) in cases.into_iter().enumerate() {
         for is_window_closed in [false, true] {
             let mut passes = Passes::new(shard(), change);
-            (passes.facts.misplaced, passes.facts.is_window_closed) =
+            (passes.shard.misplaced, passes.shard.is_window_closed) =
                 (Some(pod.to_owned()), is_window_closed);
             assert_eq!(passes.during(0..3), if is_window_closed { "" } else { expected }, "{index}");
         }

@@ -81,7 +81,7 @@ fn a_standby_that_refuses_queries_is_restarted_if_no_write_waits_for_it() {
     ];
     for (index, (pod, change, expected)) in cases.into_iter().enumerate() {
         let mut passes = Passes::new(shard(), change);
-        passes.facts.refusing = Some(pod.to_owned());
+        passes.shard.refusing = Some(pod.to_owned());
         assert_eq!(passes.during(0..3), expected, "{index}");
     }
 }
@@ -96,7 +96,7 @@ fn a_hung_primary_ends_at_once_only_if_the_others_can_take_over() {
     ];
     for (index, (change, expected)) in cases.into_iter().enumerate() {
         let mut passes = Passes::new(shard(), change);
-        (passes.facts.hung, passes.shard.roles.serving_writes) = (Some("a-1".to_owned()), Truth::False);
+        (passes.shard.hung, passes.shard.roles.serving_writes) = (Some("a-1".to_owned()), Truth::False);
         assert_eq!(passes.during(0..61), expected, "{index}");
     }
 }

@@ -261,10 +261,10 @@ fn a_pod_that_keeps_failing_does_not_keep_the_server() {
 #[test]
 fn a_backup_waits_while_its_server_is_away() {
     let mut passes = Passes::new(shard(), |shard| shard.ask("r", Duration::ZERO));
-    passes.facts.is_server_away = true;
+    passes.shard.is_server_away = true;
     let waiting = passes.at(0);
     assert_eq!(waiting.action, None);
     assert_eq!(waiting.backup_wait.map(|wait| wait.reason()), Some(crate::Reason::RepositoryUnusable));
-    passes.facts.is_server_away = false;
+    passes.shard.is_server_away = false;
     assert!(matches!(passes.at(1).action, Some(Action::Backup(BackupStep::Take { .. }))));
 }

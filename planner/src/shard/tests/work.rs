@@ -128,9 +128,9 @@ fn unrewindable(failures: &[u64], change: Change) -> Passes {
 #[test]
 fn no_data_may_be_replaced_while_the_consensus_is_lost() {
     let mut passes = unrewindable(&[0, 50], |_| {});
-    passes.facts.is_consensus_lost = true;
+    passes.shard.is_consensus_lost = true;
     assert_eq!((passes.during(0..200).as_str(), passes.memory.replaceable()), ("", None));
-    passes.facts.is_consensus_lost = false;
+    passes.shard.is_consensus_lost = false;
     assert_eq!(passes.during(200..206), "205: restart a-0");
 }
 

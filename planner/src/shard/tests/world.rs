@@ -286,7 +286,7 @@ proptest! {
         world.happen(&Event::Change(Template::Works));
         prop_assume!(world.wanted_voters() >= 2 && !world.needs_a_person());
         world.calm_down();
-        prop_assert!(world.is_done(), "{world:#?}\n{:#?}", decide_with(&mut world.observe(), &world.facts(), &mut world.memory.clone()));
+        prop_assert!(world.is_done(), "{world:#?}\n{:#?}", decide(&mut world.observe(), &mut world.memory.clone()));
     }
 
     /// An instance whose PostgreSQL can no longer start does not prevent its own removal.
@@ -311,7 +311,7 @@ proptest! {
     }
 }
 
-type Omission = fn(&mut Facts);
+type Omission = fn(&mut ShardState);
 
 thread_local! {
     /// Hides a fact from the planner, to show that the random world needs it.
@@ -345,11 +345,11 @@ fn every_guard_is_needed() {
 #[test]
 fn every_fact_is_needed() {
     let omissions: [(&str, Omission); 5] = [
-        ("is_consensus_lost", |facts| facts.is_consensus_lost = false),
-        ("is_window_closed", |facts| facts.is_window_closed = false),
-        ("unread_logs", |facts| facts.unread_logs.clear()),
-        ("are_slots_unknown", |facts| facts.are_slots_unknown = false),
-        ("missing_slots", |facts| facts.missing_slots.clear()),
+        ("is_consensus_lost", |shard| shard.is_consensus_lost = false),
+        ("is_window_closed", |shard| shard.is_window_closed = false),
+        ("unread_logs", |shard| shard.unread_logs.clear()),
+        ("are_slots_unknown", |shard| shard.are_slots_unknown = false),
+        ("missing_slots", |shard| shard.missing_slots.clear()),
     ];
     for (fact, omit) in omissions {
         assert_needed(fact, holds(), |is_off| OMITTED.set(is_off.then_some(omit)));

@@ -7,7 +7,7 @@ use kube::api::{Api, ApiResource, DeleteParams, Preconditions};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{MultiShard, Retention};
 use multigres_planner::Reason;
-use multigres_planner::shard::{Action, Cause, Departure, Outcome, Plan, ShardState};
+use multigres_planner::shard::{Action, Cause, Decision, Departure, Outcome, ShardState};
 use multigres_planner::times::HURRIED_CHECKPOINT;
 use tokio::time::sleep;
 
@@ -32,18 +32,18 @@ use crate::topology::{Access, HandoverOrder, POSTPONED, PoolerId};
 /// first request must have it, because a kubelet that has begun to stop a container keeps its time.
 const DEADLOCKED_GRACE: u32 = 1;
 
-/// Takes the action of a plan, and tells the planner its outcome. Returns true if it was done. The status shows why a step
+/// Takes the action of a decision, and tells the planner its outcome. Returns true if it was done. The status shows why a step
 /// of a rollout failed. A repair is only tried again.
 pub async fn attempt(
     shard: &MultiShard,
     cx: &Context,
     pass: &mut Pass<'_>,
     seen: &mut Seen,
-    plan: &Plan,
+    decision: &Decision,
 ) -> bool {
-    let Some(action) = &plan.decision.action else { return false };
+    let Some(action) = &decision.action else { return false };
     let actor = Actor { shard, cx, state: &seen.state, nodes: &seen.nodes };
-    if let Some(slots) = &plan.lost_slots {
+    if let Some(slots) = &decision.lost_slots {
         let pod = &slots.pod;
         let note = format!(
             "Pod {pod} becomes the primary without a copy of {slots}; their consumers must start anew"

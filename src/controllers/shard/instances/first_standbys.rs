@@ -76,7 +76,7 @@ pub async fn advance(
         None => Step::Restarting,
         Some(Step::Restarting) => {
             let is_current = status.observed_generation == shard.metadata.generation && !state.is_stale;
-            let serves = state.writable_primary().is_some() && !seen.facts.is_server_away;
+            let serves = state.writable_primary().is_some() && !state.is_server_away;
             let has_restarted = is_current && !state.has_work() && (serves || cx.topology.is_absent());
             if has_restarted { Step::Copying } else { Step::Restarting }
         }

@@ -3,7 +3,7 @@
 use multigres_crds::labels::Labels;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
-use multigres_planner::shard::{Facts, ShardState};
+use multigres_planner::shard::ShardState;
 
 use crate::build::data_claim_name;
 use crate::controllers::child::lost_volumes::{self, LostVolume, UNSCHEDULED, Verdict};
@@ -58,10 +58,10 @@ impl Nodes {
     }
 
     /// Tells the planner which instances it may move or replace.
-    pub fn add_to(&self, facts: &mut Facts) {
-        facts.misplaced = self.spread.next.as_ref().map(|next| next.uid.clone());
+    pub fn add_to(&self, state: &mut ShardState) {
+        state.misplaced = self.spread.next.as_ref().map(|next| next.uid.clone());
         let replaceable = self.lost.iter().filter(|lost| lost.verdict == Verdict::Replace);
-        facts.lost_volumes = replaceable.map(|lost| lost.pod_uid.clone()).collect();
+        state.lost_volumes = replaceable.map(|lost| lost.pod_uid.clone()).collect();
     }
 
     /// The problems with lost volumes.

@@ -14,6 +14,7 @@ impl World {
         Timestamp::from_second(2_000_000_000 + i64::try_from(self.now).unwrap()).unwrap()
     }
 
+    /// The literal names each field, so that a new fact must be simulated too.
     pub fn observe(&self) -> ShardState {
         let (now, roles) = (Moment(Duration::from_secs(self.now)), self.roles());
         let pool = |(index, set): (usize, &Set)| {
@@ -31,7 +32,11 @@ impl World {
             })
         };
         let restorable = if self.lacks_backups { Err(String::new()) } else { Ok(()) };
-        ShardState {
+        let (has_logs, has_slots) = (self.now >= self.logs_read_at, self.now >= self.slots_read_at);
+        let unread = self.pods.iter().filter(|(slot, _)| !has_logs && !self.works(**slot));
+        let lacking = self.without_slot.iter().filter(|slot| has_slots && self.primary != Some(**slot));
+        let lost = self.pods.iter().filter(|(slot, _)| self.volumes[slot].is_lost);
+        let mut shard = ShardState {
             now,
             time: self.time(),
             durability: self.durability,
@@ -67,19 +72,6 @@ impl World {
                 failback_after: Duration::from_mins(1),
                 ..Handovers::default()
             },
-            rolls_pairs: true,
-            has_readers: true,
-            ..ShardState::default()
-        }
-    }
-
-    /// The further facts. The literal names each field, so that a new fact must be simulated too.
-    pub fn facts(&self) -> Facts {
-        let (has_logs, has_slots) = (self.now >= self.logs_read_at, self.now >= self.slots_read_at);
-        let unread = self.pods.iter().filter(|(slot, _)| !has_logs && !self.works(**slot));
-        let lacking = self.without_slot.iter().filter(|slot| has_slots && self.primary != Some(**slot));
-        let lost = self.pods.iter().filter(|(slot, _)| self.volumes[slot].is_lost);
-        let mut facts = Facts {
             misplaced: self.misplaced.clone(),
             refusing: self.refusing.clone(),
             hung: self.pods.values().find(|pod| pod.is_stalled).map(|pod| pod.uid.clone()),
@@ -91,9 +83,17 @@ impl World {
             unread_logs: unread.map(|(_, pod)| pod.uid.clone()).collect(),
             are_slots_unknown: !has_slots,
             missing_slots: lacking.map(|slot| (name(*slot), vec!["cdc".to_owned()])).collect(),
+            rolls_pairs: true,
+            has_readers: true,
+            is_paused: false,
+            is_stale: false,
+            has_new_cohort: false,
+            is_rejoining: false,
+            importer: None,
+            new_root: NewRoot::default(),
         };
-        OMITTED.get().inspect(|omit| omit(&mut facts));
-        facts
+        OMITTED.get().inspect(|omit| omit(&mut shard));
+        shard
     }
 
     /// A pod as Kubernetes reports it.
@@ -188,11 +188,11 @@ impl World {
             );
         }
         let mut shard = self.observe();
-        let Plan { decision, lost_slots, .. } = decide_with(&mut shard, &self.facts(), &mut self.memory);
+        let decision = decide(&mut shard, &mut self.memory);
         self.assert_counted(&shard);
         self.switchover.take_if(|_| decision.switchover.as_ref().is_some_and(|answer| answer.has_ended));
         if let Some(action) = &decision.action {
-            self.judge(action, lost_slots.is_some());
+            self.judge(action, decision.lost_slots.is_some());
             let outcome = self.take(action);
             self.memory.note(action, outcome, shard.now);
         }
