@@ -8,7 +8,7 @@ use rcgen::{
 };
 use rustls_pki_types::ServerName;
 
-use crate::{Anchor, BACKDATE, Credentials, Error, LEAF_LIFETIME};
+use crate::{Anchor, BACKDATE, Credentials, Error};
 
 const AUTHORITY_NAME: &str = "multigres-operator-ca";
 const LEAF_NAME: &str = "multigres-operator";
@@ -55,13 +55,8 @@ impl Authority {
         &self.anchor
     }
 
-    /// Issues a serving certificate with a new key for these names.
-    pub fn issue(&self, names: &[ServerName<'_>], now: SystemTime) -> Result<Credentials, Error> {
-        self.issue_for(names, now, LEAF_LIFETIME)
-    }
-
-    /// Issues a serving certificate with this lifetime, or with a shorter one if the authority expires earlier.
-    pub fn issue_for(
+    /// Issues a serving certificate with a new key. It has this lifetime, or a shorter one if the authority expires earlier.
+    pub fn issue(
         &self,
         names: &[ServerName<'_>],
         now: SystemTime,

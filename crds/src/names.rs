@@ -64,11 +64,6 @@ pub fn etcd_client(cluster: &str) -> String {
     Etcd::of(cluster, None).client()
 }
 
-/// Name of the ConfigMap with the settings that etcd's members read at startup.
-pub fn etcd_settings(cluster: &str) -> String {
-    Etcd::of(cluster, None).settings()
-}
-
 /// Name of the MultiAdmin and its Service.
 pub fn admin(cluster: &str) -> String {
     [cluster, "-admin"].concat()
@@ -493,7 +488,7 @@ mod tests {
             (etcd("c"), "c-etcd"),
             (etcd_peer("c"), "c-etcd-peer"),
             (etcd_client("c"), "c-etcd-client"),
-            (etcd_settings("c"), "c-etcd-settings"),
+            (Etcd::of("c", None).settings(), "c-etcd-settings"),
             (Etcd::of("c", Some("us-east-1")).client(), "c-etcd-us-east-1-client"),
             (admin("c"), "c-admin"),
             (multiadmin("c"), "c-multiadmin"),

@@ -12,11 +12,9 @@ mod protection;
 mod scram;
 mod session;
 
-pub use declared::Declared;
+pub use declared::{Declared, MONITOR};
 pub use groups::ACCESS;
-pub use plan::{
-    FoundRole, MONITOR, Membership, ROLES, RolePlan, WantedRole, plan, plan_declared, set_password,
-};
+pub use plan::{FoundRole, Membership, ROLES, RolePlan, plan, set_password};
 pub use protection::{
     ARCHIVE_VOTES, HAS_REPLAYED, IS_NEW_COPY, POOLER, STILL_REPLAYING, pooler_password, pooler_role,
     protection, settings_of_superuser,

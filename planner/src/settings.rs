@@ -38,7 +38,6 @@ const UNTRIED: [&str; 4] =
 
 /// The result of [`review`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Review {
     /// The parameters that guard data or may stop a start, and must be set back, each with its statement.
     pub repairs: Vec<(String, String)>,
@@ -46,14 +45,9 @@ pub struct Review {
     pub overrides: Vec<String>,
 }
 
-/// Like [`review_with`], if the parameters that need a restart are not known.
-pub fn review(shard: &MultiShardSpec, stored: &StringMap) -> Review {
-    review_with(shard, stored, &[])
-}
-
 /// Compares the stored values of an instance with the spec. `read_at_start` names the parameters that its server reads only at
 /// a start. A mistake in one shows only then, when no SQL can undo it.
-pub fn review_with(shard: &MultiShardSpec, stored: &StringMap, read_at_start: &[String]) -> Review {
+pub fn review(shard: &MultiShardSpec, stored: &StringMap, read_at_start: &[String]) -> Review {
     let mut review = Review::default();
     // Data of an older revision lacks the timeout, so it returns only together with the others.
     let has_timeout = stored.contains_key(ARCHIVE_TIMEOUT.0) || !stored.contains_key("archive_command");
@@ -115,7 +109,7 @@ mod tests {
         let stored = kept.chain(changes.iter().filter_map(|&(name, value)| Some((name, value?))));
         let stored = stored.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         let read_at_start = ["archive_mode", "cron.host", "shared_buffers"].map(str::to_owned);
-        let review = review_with(&shard, &stored, &read_at_start);
+        let review = review(&shard, &stored, &read_at_start);
         (
             review.repairs.into_iter().map(|(name, _)| name).collect::<Vec<_>>().join(" "),
             review.overrides.join(", "),

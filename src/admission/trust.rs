@@ -252,7 +252,7 @@ impl Keeper {
         let leaf = match (&self.trust.source, &self.memory, &self.provided) {
             (CertificateSource::Own(names), Some(keyring), _) => {
                 let authority = keyring.current();
-                let issued = authority.issue_for(names, SystemTime::now(), self.trust.timing.leaf);
+                let issued = authority.issue(names, SystemTime::now(), self.trust.timing.leaf);
                 let anchors = [authority.anchor().clone()].into_iter().collect();
                 Leaf { credentials: issued.context("serving certificate")?, anchors }
             }
@@ -381,7 +381,7 @@ mod tests {
     fn keeper(readiness: &Readiness, leads: Fence) -> Keeper {
         let authority = Authority::generate(SystemTime::now(), Timing::default().authority).unwrap();
         let names = vec![ServerName::try_from("operator.ops.svc").unwrap()];
-        let credentials = authority.issue(&names, SystemTime::now()).unwrap();
+        let credentials = authority.issue(&names, SystemTime::now(), multigres_certs::LEAF_LIFETIME).unwrap();
         let own = Own { user: "operator".to_owned(), namespace: "ops".to_owned(), hosts: Vec::new() };
         let mut keeper = Keeper::new(Trust {
             client: client(),

@@ -172,14 +172,14 @@ fn roles(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
         let [from, to] =
             [old, new].map(|shard| shard.further_database_of(&was.name).unwrap_or(&shard.database));
         let rights = |shard| {
-            MultiShardSpec::entries_of(shard, &was.name).map(|(database, entry)| (database, entry.rights()))
+            MultiShardSpec::entries_of(shard, &was.name).map(|(database, entry)| (database, entry.access))
         };
         let has_fewer = rights(old).any(|(database, had)| {
             rights(new).all(|(other, has)| other != database || rank(has) < rank(had))
         });
         // Each other access is another group, which a session does not notice.
         let has_others = rights(old).any(|had| rights(new).all(|has| has != had));
-        let is_owner = rights(old).any(|(_, had)| had == Some(RoleAccess::Owner));
+        let is_owner = rights(old).any(|(_, had)| had == RoleAccess::Owner);
         let is =
             new.all_roles().find(|role| role.name == was.name && (role.can_log_in() || !was.can_log_in()));
         let lost = is.map(|is| {
@@ -229,14 +229,12 @@ fn password(was: &DatabaseRole, is: &DatabaseRole) -> Option<&'static str> {
 
 /// The attributes and memberships of a role, for people.
 pub(super) fn privileges(role: &DatabaseRole) -> Vec<String> {
-    let attributes = role.attribute_names().into_iter().map(|name| format!("{name:?}"));
+    let attributes = role.attributes.iter().map(|attribute| format!("{:?}", attribute.as_str()));
     attributes.chain(role.member_of.iter().map(|name| format!("rights of {name:?}"))).collect()
 }
 
-fn rank(access: Option<RoleAccess>) -> Option<usize> {
-    [RoleAccess::ReadOnly, RoleAccess::ReadWrite, RoleAccess::Owner]
-        .into_iter()
-        .position(|it| Some(it) == access)
+fn rank(access: RoleAccess) -> Option<usize> {
+    [RoleAccess::ReadOnly, RoleAccess::ReadWrite, RoleAccess::Owner].into_iter().position(|it| it == access)
 }
 
 #[cfg(test)]

@@ -76,7 +76,7 @@ fn shared_objects(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
         let owns = |role: &&DatabaseRole| {
             shard
                 .entries_of(&role.name)
-                .any(|(it, entry)| it == database && entry.rights() == Some(RoleAccess::Owner))
+                .any(|(it, entry)| it == database && entry.access == RoleAccess::Owner)
         };
         shard.all_roles().filter(owns).map(|role| role.name.as_str()).collect()
     }
@@ -111,7 +111,7 @@ fn added_roles(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
 fn new_attributes(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
     let mut lines = Vec::new();
     for role in new.all_roles() {
-        let is_shared = role.rights() == Some(RoleAccess::Owner) && !new.has_own_owners();
+        let is_shared = role.access == RoleAccess::Owner && !new.has_own_owners();
         let others = if is_shared { ", shared by all owners" } else { "" };
         let had = old.all_roles().find(|was| was.name == role.name).map_or_default(privileges);
         for one in privileges(role).iter().filter(|one| !had.contains(one)) {

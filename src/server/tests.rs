@@ -50,7 +50,7 @@ fn start(adjust: impl FnOnce(&mut Server)) -> Running {
     let authority = Authority::generate(SystemTime::now(), AUTHORITY_LIFETIME).unwrap();
     let name = ServerName::try_from("127.0.0.1").unwrap();
     let resolver = Arc::new(Resolver::default());
-    resolver.present(&authority.issue(&[name], SystemTime::now()).unwrap());
+    resolver.present(&authority.issue(&[name], SystemTime::now(), multigres_certs::LEAF_LIFETIME).unwrap());
     let mut roots = RootCertStore::empty();
     roots.add(authority.credentials().certificates()[0].clone()).unwrap();
 

@@ -64,9 +64,11 @@ impl Usage {
         let slot = self.slot.iter().map(|(name, bytes)| (*bytes, format!("slot {name}")));
         let holder =
             slot.chain([archive]).max().filter(|(bytes, _)| *bytes >= (self.size / 20).max(64 * MEBIBYTE));
-        let mut now = VolumeUse::default();
-        (now.size_bytes, now.used_percent, now.held_by) =
-            (self.size, self.percent(), holder.map(|(_, it)| it));
+        let now = VolumeUse {
+            size_bytes: self.size,
+            used_percent: self.percent(),
+            held_by: holder.map(|(_, it)| it),
+        };
         let is_close = |before: &&VolumeUse| {
             (before.used_percent - now.used_percent).abs() < STEP
                 && (before.size_bytes - self.size).abs() < self.size / 100 * STEP

@@ -27,7 +27,11 @@ impl Listening {
             Server::bind(&ServerArgs { webhook_address: any, ops_address: any, drain: now, grace: now })?;
         let authority = Authority::generate(SystemTime::now(), AUTHORITY_LIFETIME)?;
         let resolver = Arc::new(Resolver::default());
-        resolver.present(&authority.issue(&[ServerName::try_from("127.0.0.1")?], SystemTime::now())?);
+        resolver.present(&authority.issue(
+            &[ServerName::try_from("127.0.0.1")?],
+            SystemTime::now(),
+            multigres_certs::LEAF_LIFETIME,
+        )?);
         let services =
             Services { admission, tls: server_config(resolver)?, readiness: Readiness::default(), metrics };
         let authority = authority.credentials().certificate_pem().to_owned();

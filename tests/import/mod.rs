@@ -215,7 +215,7 @@ async fn a_source_must_have_a_certificate_of_its_ca() {
     let Some(mut ends) = Ends::start("Logical").await else { return };
     let now = SystemTime::now();
     let [own, other] = [(); 2].map(|()| Authority::generate(now, Duration::from_hours(24)).unwrap());
-    let server = own.issue(&["127.41.0.1".try_into().unwrap()], now).unwrap();
+    let server = own.issue(&["127.41.0.1".try_into().unwrap()], now, multigres_certs::LEAF_LIFETIME).unwrap();
     fs::write(ends.source.file("server.crt"), server.certificate_pem()).unwrap();
     fs::write(ends.source.file("server.key"), server.key_pem()).unwrap();
     fs::set_permissions(ends.source.file("server.key"), fs::Permissions::from_mode(0o600)).unwrap();

@@ -246,7 +246,7 @@ async fn no_review_fails_during_certificate_renewals_and_restarts() {
 
 fn provided(authority: &Authority) -> BTreeMap<String, ByteString> {
     let names = [ServerName::try_from("127.0.0.1").unwrap()];
-    let leaf = authority.issue(&names, SystemTime::now()).unwrap();
+    let leaf = authority.issue(&names, SystemTime::now(), multigres_certs::LEAF_LIFETIME).unwrap();
     let certificate = authority.credentials().certificate_pem();
     [("tls.crt", leaf.certificate_pem()), ("tls.key", leaf.key_pem()), ("ca.crt", certificate)]
         .map(|(name, value)| (name.to_owned(), ByteString(value.as_bytes().to_vec())))

@@ -19,9 +19,7 @@ use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
 use multigres_operator::build::{Build, Environment};
 use multigres_planner::consensus_tables::concealment;
 use multigres_planner::logins::backlog::{Obstacle, batch, databases};
-use multigres_planner::logins::{
-    Declared, FoundRole, POOLER, ROLES, RolePlan, further, plan_declared, protection,
-};
+use multigres_planner::logins::{Declared, FoundRole, POOLER, ROLES, RolePlan, further, plan, protection};
 use serde_json::{Value, from_value, json};
 use tokio_postgres::{Client, Config, NoTls, SimpleQueryMessage};
 
@@ -48,7 +46,7 @@ impl Instance {
         converge(&client, &MultiShardSpec { further_databases: Vec::new(), ..instance.shard.spec.clone() })
             .await;
         for database in &instance.shard.spec.further_databases {
-            value(&client, &further::provide(MAIN, &database.name, false)).await;
+            value(&client, &further::provide(MAIN, database, false)).await;
             assert!(instance.login("manual", &database.name).await.is_none(), "a new database is closed");
         }
         converge(&client, &instance.shard.spec).await;
@@ -180,7 +178,7 @@ async fn declare(client: &Client, spec: &MultiShardSpec) {
     for database in &spec.further_databases {
         let found = existing.get(&database.name);
         if !found.is_some_and(|found| found.is_complete(&database.name)) {
-            value(client, &further::provide_listed(MAIN, database, found.is_some())).await;
+            value(client, &further::provide(MAIN, database, found.is_some())).await;
         }
     }
     let names: Vec<&str> = spec.further_databases.iter().map(|database| database.name.as_str()).collect();
@@ -193,10 +191,7 @@ async fn declare(client: &Client, spec: &MultiShardSpec) {
     let planned = async || {
         let found: Vec<FoundRole> = serde_json::from_str(&value(client, ROLES).await).unwrap();
         // Sessions take a moment to end.
-        plan_declared(
-            &wanted,
-            &found.into_iter().map(|role| FoundRole { sessions: 0, ..role }).collect::<Vec<_>>(),
-        )
+        plan(&wanted, &found.into_iter().map(|role| FoundRole { sessions: 0, ..role }).collect::<Vec<_>>())
     };
     value(client, &planned().await.request(&protection(spec))).await;
     assert_eq!(planned().await, RolePlan::default());
@@ -265,7 +260,7 @@ async fn no_indirect_right_keeps_another_database_open() {
         set local role shop; grant connect on database "team-wiki" to git"#,
     ] {
         value(&admin, opening).await;
-        assert!(value(&admin, &further::inspect()).await.contains(&further::owner("git")));
+        assert!(value(&admin, &further::survey()).await.contains(&further::owner("git")));
         assert_eq!(instance.open_to("git").await, ["git"], "{opening}");
         assert_eq!(instance.open_to("wiki").await, ["team-wiki", "postgres"], "{opening}");
         let owner = "select datdba::regrole from pg_database where datname = current_database()";

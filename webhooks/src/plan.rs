@@ -30,13 +30,9 @@ const STORED: [&str; 19] = [
     "/workloadRevision",
 ];
 
-/// The id of the plan that leads from one spec to another, both with their defaults, and keeps all volumes.
-pub fn id(old: &MultigresClusterSpec, new: &MultigresClusterSpec) -> String {
-    id_of_plan(old, new, false)
-}
-
-/// Like [`id`]. A plan that deletes volumes has another id than the same change of fields that keeps them.
-pub fn id_of_plan(old: &MultigresClusterSpec, new: &MultigresClusterSpec, deletes_volumes: bool) -> String {
+/// The id of the plan that leads from one spec to another, both with their defaults. A plan that deletes volumes has another id
+/// than the same change of fields that keeps them.
+pub fn id(old: &MultigresClusterSpec, new: &MultigresClusterSpec, deletes_volumes: bool) -> String {
     let specs = [old, new].map(|spec| json!(spec));
     let [old, new] = specs.each_ref().map(|spec| {
         let mut fields = BTreeMap::new();
@@ -94,7 +90,7 @@ mod tests {
     fn id_of(stored: &Value, manifest: Value) -> String {
         let [old, new] =
             [stored, &applied(manifest, stored)].map(|one| serde_json::from_value(one["spec"].clone()));
-        id(&old.unwrap(), &new.unwrap())
+        id(&old.unwrap(), &new.unwrap(), false)
     }
 
     fn replicas(number: i32) -> Edit {

@@ -83,7 +83,7 @@ fn connect(
 fn a_certificate_is_valid_for_each_of_its_names() {
     let now = SystemTime::now();
     let authority = Authority::generate(now, AUTHORITY_LIFETIME).unwrap();
-    let leaf = authority.issue(&names(), now).unwrap();
+    let leaf = authority.issue(&names(), now, LEAF_LIFETIME).unwrap();
     for name in ["operator.multigres.svc", "127.0.0.1"] {
         verify(&leaf, &authority, name, now).unwrap();
     }
@@ -99,7 +99,7 @@ fn a_certificate_is_valid_for_each_of_its_names() {
 fn certificates_are_backdated_and_expire() {
     let now = SystemTime::now();
     let authority = Authority::generate(now, AUTHORITY_LIFETIME).unwrap();
-    let leaf = authority.issue(&names(), now).unwrap();
+    let leaf = authority.issue(&names(), now, LEAF_LIFETIME).unwrap();
     for (at, valid) in [
         (now - BACKDATE - HOUR, false),
         (now - BACKDATE + HOUR / 2, true),
@@ -114,9 +114,9 @@ fn certificates_are_backdated_and_expire() {
 fn a_certificate_expires_no_later_than_its_authority() {
     let now = SystemTime::now();
     let authority = Authority::generate(now, AUTHORITY_LIFETIME).unwrap();
-    let leaf = authority.issue(&names(), now + AUTHORITY_LIFETIME - HOUR).unwrap();
+    let leaf = authority.issue(&names(), now + AUTHORITY_LIFETIME - HOUR, LEAF_LIFETIME).unwrap();
     assert_eq!(leaf.not_after(), authority.credentials().not_after());
-    assert!(authority.issue(&names(), now).unwrap().not_after() < leaf.not_after());
+    assert!(authority.issue(&names(), now, LEAF_LIFETIME).unwrap().not_after() < leaf.not_after());
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn an_authority_is_rejected_as_a_server_certificate() {
 fn a_server_certificate_is_rejected_as_an_authority() {
     let now = SystemTime::now();
     let authority = Authority::generate(now, AUTHORITY_LIFETIME).unwrap();
-    let leaf = authority.issue(&names(), now).unwrap();
+    let leaf = authority.issue(&names(), now, LEAF_LIFETIME).unwrap();
     assert!(matches!(Authority::from_credentials(leaf), Err(Error::NotAnAuthority)));
 }
 
@@ -141,7 +141,7 @@ fn a_restored_authority_issues_valid_certificates() {
     let authority = Authority::generate(now, AUTHORITY_LIFETIME).unwrap();
     let (certificate, key) = (authority.credentials().certificate_pem(), authority.credentials().key_pem());
     let restored = Authority::from_credentials(Credentials::from_pem(certificate, key).unwrap()).unwrap();
-    let leaf = restored.issue(&names(), now).unwrap();
+    let leaf = restored.issue(&names(), now, LEAF_LIFETIME).unwrap();
     verify(&leaf, &authority, "127.0.0.1", now).unwrap();
 }
 
@@ -149,14 +149,14 @@ fn a_restored_authority_issues_valid_certificates() {
 fn a_certificate_needs_a_name() {
     let now = SystemTime::now();
     let authority = Authority::generate(now, AUTHORITY_LIFETIME).unwrap();
-    assert!(matches!(authority.issue(&[], now), Err(Error::NoNames)));
+    assert!(matches!(authority.issue(&[], now, LEAF_LIFETIME), Err(Error::NoNames)));
 }
 
 #[test]
 fn a_key_that_does_not_match_the_certificate_is_refused() {
     let now = SystemTime::now();
     let authority = Authority::generate(now, AUTHORITY_LIFETIME).unwrap();
-    let [one, other] = [(); 2].map(|()| authority.issue(&names(), now).unwrap());
+    let [one, other] = [(); 2].map(|()| authority.issue(&names(), now, LEAF_LIFETIME).unwrap());
     let mixed = Credentials::from_pem(one.certificate_pem(), other.key_pem());
     assert!(matches!(mixed, Err(Error::Tls(rustls::Error::InconsistentKeys(_)))));
     assert!(matches!(Credentials::from_pem("", one.key_pem()), Err(Error::NoCertificate)));
@@ -174,7 +174,7 @@ fn the_server_negotiates_http_2_and_http_1() {
     let now = SystemTime::now();
     let authority = Authority::generate(now, AUTHORITY_LIFETIME).unwrap();
     let resolver = Arc::new(Resolver::default());
-    resolver.present(&authority.issue(&names(), now).unwrap());
+    resolver.present(&authority.issue(&names(), now, LEAF_LIFETIME).unwrap());
     let agreed = |alpn: &[&[u8]]| connect(&resolver, trusting(&[&authority]), alpn).unwrap().0;
     assert_eq!(agreed(&[b"http/1.1"]), b"http/1.1");
     assert_eq!(agreed(&[b"http/1.1", b"h2"]), b"h2");
@@ -192,7 +192,8 @@ fn a_server_without_a_certificate_refuses_connections() {
 fn new_connections_use_the_renewed_certificate() {
     let now = SystemTime::now();
     let [old, new] = [(); 2].map(|()| Authority::generate(now, AUTHORITY_LIFETIME).unwrap());
-    let [old_leaf, new_leaf] = [&old, &new].map(|authority| authority.issue(&names(), now).unwrap());
+    let [old_leaf, new_leaf] =
+        [&old, &new].map(|authority| authority.issue(&names(), now, LEAF_LIFETIME).unwrap());
     let resolver = Arc::new(Resolver::default());
     let both = trusting(&[&old, &new]);
 

@@ -8,7 +8,7 @@ use multigres_certs::{
 
 fn provided(authority: &Authority, now: SystemTime) -> Leaf {
     let names = [ServerName::try_from("operator.multigres.svc").unwrap()];
-    let credentials = authority.issue(&names, now).unwrap();
+    let credentials = authority.issue(&names, now, LEAF_LIFETIME).unwrap();
     Leaf { credentials, anchors: [authority.anchor().clone()].into_iter().collect() }
 }
 

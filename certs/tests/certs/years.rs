@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use multigres_certs::{
-    BACKDATE, Bundle, Keyring, Leaf, ServerName, Sightings, Step, Stored, Timing, View, is_trusted, plan,
+    BACKDATE, Bundle, Keyring, LEAF_LIFETIME, Leaf, ServerName, Sightings, Step, Stored, Timing, View,
+    is_trusted, plan,
 };
 use proptest::prelude::*;
 use rustls::RootCertStore;
@@ -190,7 +191,7 @@ impl World {
             Step::Present => {
                 let authority = memory.as_ref().unwrap().current();
                 let names = [ServerName::try_from(NAME).unwrap()];
-                let credentials = authority.issue(&names, now).unwrap();
+                let credentials = authority.issue(&names, now, LEAF_LIFETIME).unwrap();
                 let anchors = [authority.anchor().clone()].into_iter().collect();
                 self.replicas[replica].leaf = Some(Leaf { credentials, anchors });
                 true

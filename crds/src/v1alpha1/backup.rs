@@ -54,7 +54,6 @@ pub struct Backup {
 
 /// The treatment of backups that a new database finds in its location.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 #[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
 pub enum IfExists {
     Refuse,

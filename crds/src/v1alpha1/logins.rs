@@ -2,17 +2,28 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use strum::{EnumIter, IntoStaticStr};
 
 use super::common::StringMap;
 
 /// An attribute of a role.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, EnumIter, IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
 #[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
 pub enum RoleAttribute {
     CreateDb,
     Replication,
     BypassRls,
+    CreateRole,
+    Superuser,
+}
+
+impl RoleAttribute {
+    /// Its name in the API and in SQL.
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
 }
 
 /// Metadata of connection Secrets.

@@ -50,7 +50,6 @@ pub struct SwitchoverStatus {
 
 /// The way of a shard from a single instance to several.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct FirstStandbys {
     /// The pool of the single instance.
     pub pool: String,
@@ -58,17 +57,9 @@ pub struct FirstStandbys {
     pub step: FirstStandbysStep,
 }
 
-impl FirstStandbys {
-    /// The record of a step.
-    pub fn new(pool: String, step: FirstStandbysStep) -> Self {
-        Self { pool, step }
-    }
-}
-
 /// A step on that way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
-#[non_exhaustive]
 pub enum FirstStandbysStep {
     Restarting,
     Copying,

@@ -9,7 +9,6 @@ use crate::parameter;
 /// A new image of PostgreSQL, with the settings that arrive together with it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Rehearsal {
     /// The image of PostgreSQL.
     #[schemars(length(min = 1, max = 512))]
@@ -32,7 +31,6 @@ pub struct Rehearsal {
 
 /// The state of a rehearsal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct RehearsalStatus {
     /// The entry of `spec.pods.rehearsals`.
     pub of: Rehearsal,
@@ -40,13 +38,6 @@ pub struct RehearsalStatus {
     pub passed: Truth,
     /// Its progress, the reason for its failure, or the digest of the image that has passed.
     pub message: String,
-}
-
-impl RehearsalStatus {
-    /// The state of the rehearsal `of`.
-    pub fn new(of: Rehearsal, passed: Truth, message: String) -> Self {
-        Self { of, passed, message }
-    }
 }
 
 impl MultigresCluster {

@@ -34,7 +34,6 @@ pub struct VolumeClaimTemplate {
 /// The use of an instance's data volume. It is updated when it has changed by five percent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct VolumeUse {
     /// Size of its file system.
     pub size_bytes: i64,

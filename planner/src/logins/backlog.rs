@@ -7,7 +7,7 @@ use multigres_crds::v1alpha1::MultiShardSpec;
 use postgres_protocol::escape::escape_literal;
 use serde::Deserialize;
 
-use super::groups::{ACCESS, OWNER, group_in};
+use super::groups::{CREATE_GROUPS, OWNER, group_in};
 use super::session::{LOCK_TIMEOUT, block};
 
 const NOTES: &str = include_str!("backlog/notes.sql");
@@ -17,7 +17,6 @@ const CURRENT_OWNER: &str = "select refobjid from pg_catalog.pg_shdepend \
 
 /// The first object that a [`batch`] had to leave.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[non_exhaustive]
 pub struct Obstacle {
     /// Its kind, such as `table`.
     pub kind: String,
@@ -58,12 +57,9 @@ pub fn batch() -> String {
     format!("do {}", escape_literal(&code))
 }
 
-/// Like [`ACCESS`], but the schemas, tables and sequences that exist are only noted.
-///
-/// The Jobs of released revisions contain the text of [`ACCESS`], so that text cannot get a switch of its own.
+/// Statements that create the groups of applications. The schemas, tables and sequences that exist are only noted.
 pub(crate) fn access() -> String {
-    let groups = ACCESS.replace("where nspname", "where false and nspname");
-    format!("{groups}{}", block(&format!("begin\n{}end", note_existing("without_rights"))))
+    format!("{CREATE_GROUPS}{}", block(&format!("begin\n{}end", note_existing("without_rights"))))
 }
 
 /// A statement of PL/pgSQL that gives the objects of this database a note of `rights.sql`.

@@ -18,7 +18,6 @@ pub const OUTPUT: &str = "select pg_catalog.pg_read_file('../statements.out')";
 
 /// A database that exists.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[non_exhaustive]
 pub struct Found {
     /// A number that changes if it is dropped and created again.
     pub id: i64,
@@ -37,22 +36,13 @@ impl Found {
     }
 }
 
-/// Statements that close open databases. Their result is a JSON object with the owner of each database.
-pub fn inspect() -> String {
-    after_reading("pg_catalog.pg_get_userbyid(datdba)")
-}
-
-/// Like [`inspect`], with a [`Found`] for each database.
+/// Statements that close open databases. Their result is a JSON object with a [`Found`] for each database.
 pub fn survey() -> String {
-    after_reading(
-        "pg_catalog.json_build_object('id', oid::pg_catalog.int8, 'is_open', datallowconn, 'owner', pg_catalog.pg_get_userbyid(datdba), \
-         'guests', array(select pg_catalog.pg_get_userbyid(grantee) from pg_catalog.aclexplode(datacl) where privilege_type = 'CONNECT'))",
-    )
-}
-
-fn after_reading(value: &str) -> String {
     format!(
-        "select pg_catalog.json_object_agg(datname, {value}) from pg_catalog.pg_database;\n{}",
+        "select pg_catalog.json_object_agg(datname, pg_catalog.json_build_object('id', oid::pg_catalog.int8, 'is_open', datallowconn, \
+         'owner', pg_catalog.pg_get_userbyid(datdba), \
+         'guests', array(select pg_catalog.pg_get_userbyid(grantee) from pg_catalog.aclexplode(datacl) where privilege_type = 'CONNECT'))) \
+         from pg_catalog.pg_database;\n{}",
         isolation()
     )
 }
@@ -62,14 +52,9 @@ pub fn owner(database: &str) -> String {
     group_in(Some(database), OWNER)
 }
 
-/// Like [`provide_listed`], with the locale of the main database.
-pub fn provide(main: &str, database: &str, exists: bool) -> String {
-    provide_listed(main, &FurtherDatabase { name: database.to_owned(), ..FurtherDatabase::default() }, exists)
-}
-
 /// Statements that create a further database, or complete one that exists. A new one is at no time open to other roles.
 /// The objects that it has get their rights from a [`backlog::batch`].
-pub fn provide_listed(main: &str, further: &FurtherDatabase, exists: bool) -> String {
+pub fn provide(main: &str, further: &FurtherDatabase, exists: bool) -> String {
     let database = further.name.as_str();
     let name = escape_identifier(database);
     let [.., readers] = GROUPS.map(|group| group_in(Some(database), group));

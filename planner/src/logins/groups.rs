@@ -3,8 +3,11 @@
 use multigres_crds::v1alpha1::RoleAccess;
 use ring::digest::{SHA256, digest};
 
-/// Statements that create the groups of applications, and grant them their rights.
-pub const ACCESS: &str = include_str!("access.sql");
+/// Statements that create the groups of applications, and grant them their rights to later objects.
+pub(super) const CREATE_GROUPS: &str = include_str!("groups.sql");
+/// Statements that create the groups, and grant them their rights to the existing objects too. They lock all of these, so they are
+/// for a database without clients.
+pub const ACCESS: &str = concat!(include_str!("groups.sql"), include_str!("existing_objects.sql"));
 /// Group of the roles with the access `owner`.
 pub(super) const OWNER: &str = "multigres_owner";
 /// The groups of applications: one for each kind of access, whose members have the rights of this access.
@@ -21,13 +24,13 @@ pub(super) fn group_in(database: Option<&str>, group: &str) -> String {
 }
 
 /// The group of an access.
-pub(super) fn group(access: Option<RoleAccess>) -> &'static str {
+pub(super) fn group(access: RoleAccess) -> &'static str {
     let [owner, read_write, read_only] = GROUPS;
     match access {
-        Some(RoleAccess::Owner) => owner,
-        Some(RoleAccess::ReadWrite) => read_write,
-        Some(RoleAccess::ReadOnly) => read_only,
-        None => NO_ACCESS,
+        RoleAccess::Owner => owner,
+        RoleAccess::ReadWrite => read_write,
+        RoleAccess::ReadOnly => read_only,
+        RoleAccess::None => NO_ACCESS,
     }
 }
 

@@ -4,22 +4,19 @@ mod objects;
 
 use std::collections::BTreeSet;
 
-use multigres_crds::v1alpha1::{DatabaseRole, RoleAttribute};
+use multigres_crds::v1alpha1::RoleAttribute;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
 use postgres_protocol::password::scram_sha_256;
 use serde::Deserialize;
+use strum::IntoEnumIterator;
 
 use super::backlog;
 use super::declared::Declared;
-use super::groups::{GROUPS, NO_ACCESS, OWNER, group, group_in};
+use super::groups::{GROUPS, NO_ACCESS, OWNER, group_in};
 use super::scram::is_verifier_of;
 
 /// Query for all roles. Its result is JSON, a list of [`FoundRole`].
 pub const ROLES: &str = include_str!("roles.sql");
-/// Role of the PostgreSQL exporter. Admission reserves the prefix of its name.
-pub const MONITOR: &str = "multigres_monitor";
-/// Group of PostgreSQL whose members can read statistics and settings, but no tables.
-const STATISTICS: &str = "pg_monitor";
 /// Beginning of the comment of a role that the operator manages. Only these are ever locked.
 const MANAGED: &str = "managed by multigres-operator";
 /// Words of the comment: for an owner that acts as itself, and before a role of `memberOf`.
@@ -35,7 +32,7 @@ pub struct FoundRole {
     pub superuser: bool,
     /// True if it can log in.
     pub login: bool,
-    /// Its attributes.
+    /// Those of `createdb`, `replication` and `bypassrls` that it has.
     #[serde(default)]
     pub attributes: Vec<RoleAttribute>,
     /// Maximum number of connections, or -1.
@@ -59,65 +56,6 @@ pub struct Membership {
     pub grantor: Option<String>,
 }
 
-/// A role that can log in, according to the spec.
-#[derive(Clone, Debug, PartialEq)]
-pub struct WantedRole<'a> {
-    /// Name of the role.
-    pub name: &'a str,
-    /// The group from which it has its rights.
-    pub member_of: &'static str,
-    /// The further database to which it belongs.
-    pub database: Option<&'a str>,
-    /// Its attributes.
-    pub attributes: &'a [RoleAttribute],
-    /// Maximum number of its connections.
-    pub connection_limit: Option<i32>,
-    /// Its password. None if it is not known now, so that only the access of an existing role changes.
-    pub password: Option<String>,
-}
-
-impl<'a> WantedRole<'a> {
-    /// A role of an application.
-    pub fn of_application(role: &'a DatabaseRole, password: Option<String>) -> Self {
-        let (name, member_of) = (role.name.as_str(), group(role.rights()));
-        Self {
-            name,
-            member_of,
-            database: None,
-            attributes: &role.attributes,
-            connection_limit: role.connection_limit,
-            password,
-        }
-    }
-
-    /// The role of the PostgreSQL exporter.
-    pub fn of_exporter(password: Option<String>) -> Self {
-        Self {
-            name: MONITOR,
-            member_of: STATISTICS,
-            database: None,
-            attributes: &[],
-            connection_limit: None,
-            password,
-        }
-    }
-}
-
-impl<'a> From<WantedRole<'a>> for Declared<'a> {
-    fn from(role: WantedRole<'a>) -> Self {
-        Self {
-            name: role.name,
-            password: role.password,
-            places: vec![(role.database, role.member_of)],
-            attributes: role.attributes.iter().map(|attribute| attribute.as_str()).collect(),
-            member_of: &[],
-            connection_limit: role.connection_limit,
-            can_log_in: true,
-            is_itself: false,
-        }
-    }
-}
-
 /// Statements that change roles. Empty if all roles match the spec.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RolePlan {
@@ -133,13 +71,8 @@ pub struct RolePlan {
     pub waiting: Vec<String>,
 }
 
-/// Like [`plan_declared`], for roles with one database whose owners act as their group.
-pub fn plan(wanted: &[WantedRole<'_>], found: &[FoundRole]) -> RolePlan {
-    plan_declared(&wanted.iter().cloned().map(Declared::from).collect::<Vec<_>>(), found)
-}
-
 /// Plans the changes to the roles of a database.
-pub fn plan_declared(wanted: &[Declared<'_>], found: &[FoundRole]) -> RolePlan {
+pub fn plan(wanted: &[Declared<'_>], found: &[FoundRole]) -> RolePlan {
     let mut plan = RolePlan::default();
     let find = |name: &str| found.iter().find(|role| role.name == name);
     let places = || wanted.iter().flat_map(|role| &role.places);
@@ -158,8 +91,9 @@ pub fn plan_declared(wanted: &[Declared<'_>], found: &[FoundRole]) -> RolePlan {
     for role in wanted {
         let before = find(role.name);
         let is_managed = before.is_some_and(FoundRole::is_managed);
-        if before.is_some_and(|before| before.superuser && !before.was_given("superuser"))
-            && !role.attributes.contains(&"superuser")
+        if before
+            .is_some_and(|before| before.superuser && !before.was_given(RoleAttribute::Superuser.as_str()))
+            && !role.attributes.contains(&RoleAttribute::Superuser)
         {
             plan.refused.push(role.name.to_owned());
         } else if role.places.iter().any(|&(database, _)| is_missing(database)) {
@@ -186,7 +120,7 @@ pub fn plan_declared(wanted: &[Declared<'_>], found: &[FoundRole]) -> RolePlan {
         .then(|| FoundRole { name: OWNER.to_owned(), ..FoundRole::default() });
     for owners in found.iter().filter(|role| role.name.starts_with(OWNER)).chain(&created) {
         let members = wanted.iter().filter(|role| role.acts_as().as_ref() == Some(&owners.name));
-        let attributes: Vec<&str> = members.flat_map(|role| &role.attributes).copied().collect();
+        let attributes: Vec<_> = members.flat_map(|role| role.attributes).copied().collect();
         plan.set_attributes(&owners.name, &attributes, &[], Some(owners), owners);
     }
     // A role that waits stays only if it has no rights in another database.
@@ -259,7 +193,7 @@ impl RolePlan {
         }
         let notes = role.member_of.iter().map(|name| format!("{IN}{name}"));
         let notes: Vec<String> = role.is_itself.then(|| ITSELF.to_owned()).into_iter().chain(notes).collect();
-        self.set_attributes(role.name, &role.attributes, &notes, kept, found);
+        self.set_attributes(role.name, role.attributes, &notes, kept, found);
         if self.statements.len() > planned {
             let done = if before.is_none() { "created" } else { "changed" };
             self.changes.push(format!("{done} role {name}"));
@@ -295,16 +229,17 @@ impl RolePlan {
     fn set_attributes(
         &mut self,
         role: &str,
-        wanted: &[&str],
+        wanted: &[RoleAttribute],
         notes: &[String],
         kept: Option<&FoundRole>,
         found: &FoundRole,
     ) {
         let (name, mut words) = (escape_identifier(role), Vec::new());
-        for &word in DatabaseRole::ATTRIBUTES {
-            if wanted.contains(&word) {
+        for attribute in RoleAttribute::iter() {
+            let word = attribute.as_str();
+            if wanted.contains(&attribute) {
                 words.push(word);
-                if !kept.is_some_and(|kept| kept.has(word)) {
+                if !kept.is_some_and(|kept| kept.has(attribute)) {
                     self.statements.push(format!("alter role {name} {word}"));
                 }
             } else if found.was_given(word) {
@@ -347,12 +282,12 @@ impl FoundRole {
         self.given().any(|given| given == word)
     }
 
-    fn has(&self, attribute: &str) -> bool {
+    fn has(&self, attribute: RoleAttribute) -> bool {
         match attribute {
-            "superuser" => self.superuser,
+            RoleAttribute::Superuser => self.superuser,
             // Only its comment tells.
-            "createrole" => self.was_given(attribute),
-            _ => self.attributes.iter().any(|it| it.as_str() == attribute),
+            RoleAttribute::CreateRole => self.was_given(attribute.as_str()),
+            _ => self.attributes.contains(&attribute),
         }
     }
 

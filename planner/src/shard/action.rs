@@ -109,8 +109,10 @@ pub enum Cause {
     Drained,
     /// It is the primary, and a person has asked for another one at this time.
     Requested(Timestamp),
-    /// It is the primary, and another pool is preferred. Or it is a standby, and should have another node.
+    /// It is the primary, and another pool is preferred.
     NotPreferred,
+    /// It is a standby, and shares its node with another voter.
+    Misplaced,
     /// It is the primary, and the archive has a later timeline, which restores would follow.
     Timeline,
     /// It is the primary, and must go for this reason, but cannot hand over.
@@ -217,6 +219,7 @@ impl fmt::Display for Cause {
             Self::Drained => "it terminates",
             Self::Requested(_) => "a switchover was requested",
             Self::NotPreferred => "another pool is preferred for the primary",
+            Self::Misplaced => "it shares its node with another voter",
             Self::Timeline => {
                 "restores would follow the timeline of an abandoned promotion, until a later one begins"
             }

@@ -144,7 +144,7 @@ pub(super) fn propose(shard: &ShardState, memory: &ShardMemory) -> Option<Action
         return None;
     }
     let cause = cause(shard, &memory.faults)?;
-    let has_room = |pod: &Pod| !(memory.full.contains(&pod.name) || shard.roles.is_reader(&pod.name));
+    let has_room = |pod: &Pod| !(shard.full_volumes.contains(&pod.name) || shard.roles.is_reader(&pod.name));
     if cause == Cause::Fault(HiddenFault::FullVolume) && !shard.pods.iter().any(has_room) {
         return None;
     }

@@ -31,8 +31,6 @@ pub struct ShardMemory {
     rule: Option<(i64, i64)>,
     /// Moment at which the cohort was last seen to change within a term.
     cohort_changed: Option<Moment>,
-    /// The pods whose data volumes are full. A new pod would not help them.
-    pub(super) full: BTreeSet<String>,
     /// True if an instance waits for a new volume in place of a lost one.
     pub(super) has_lost_volumes: bool,
     /// Uids of the voters that have caught up since they began to follow.
@@ -83,11 +81,6 @@ impl ShardMemory {
     /// True if the pod with this uid has a step that makes progress.
     pub fn is_working(&self, uid: &str, now: Moment) -> bool {
         self.steps.is_working(uid, now)
-    }
-
-    /// Remembers the pods whose data volumes are full, in place of the former ones.
-    pub fn note_full_volumes(&mut self, pods: BTreeSet<String>) {
-        self.full = pods;
     }
 
     /// Remembers that a pod has diverged and could not be rewound, and that its successor could replace the data.
@@ -157,7 +150,7 @@ impl ShardMemory {
             self.losses.restart_countdown();
         } else {
             self.faults.update(shard);
-            repair::update(&mut self.losses, shard, &self.steps, &self.full);
+            repair::update(&mut self.losses, shard, &self.steps);
         }
     }
 

@@ -19,7 +19,7 @@ pub(super) fn replacement(shard: &ShardState) -> Option<Action> {
 /// Proposes to evict a standby, so that it gets another node. Unlike a rollout, this never lets writes wait.
 pub(super) fn relocation(shard: &ShardState) -> Option<Action> {
     let pod = shard.pods.iter().find(|pod| shard.misplaced.as_ref() == Some(&pod.uid))?;
-    (!shard.is_window_closed && is_spare(shard, pod)).then(|| Action::end(pod, Cause::NotPreferred))
+    (!shard.is_window_closed && is_spare(shard, pod)).then(|| Action::end(pod, Cause::Misplaced))
 }
 
 /// True for a working standby that can get a new pod now, while no write waits for it.

@@ -15,7 +15,7 @@
 //! have acknowledged a commit, so the primary has all of them. Commits that only the lost instance has were never
 //! acknowledged.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::in_place::InPlace;
@@ -200,8 +200,8 @@ fn not_following(shard: &ShardState) -> impl Iterator<Item = (&Pod, &PoolerState
     members.filter_map(|(pod, member)| Some((shard.living(pod)?, member)))
 }
 
-/// Remembers an observation. `full` has the pods whose data volumes are full.
-pub(super) fn update(losses: &mut Losses, shard: &ShardState, steps: &Steps, full: &BTreeSet<String>) {
+/// Remembers an observation.
+pub(super) fn update(losses: &mut Losses, shard: &ShardState, steps: &Steps) {
     let now = shard.now;
     // An instance that is missing only because the topology does not answer keeps its times.
     if shard.first_unseen().is_none() {
@@ -211,7 +211,7 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState, steps: &Steps, ful
         let new = || Absence { begun: now, since: now, ..Absence::default() };
         let absence = losses.absences.entry(pod.uid.clone()).or_insert_with(new);
         absence.note_answer(shard.roles.is_silent(&pod.name), now);
-        absence.note_space(full.contains(&pod.name), now);
+        absence.note_space(shard.full_volumes.contains(&pod.name), now);
         absence.note_progress(member, now);
         absence.since = absence.since.max(steps.advanced(&pod.uid).unwrap_or_default());
         // A crash recovery would begin anew after a restart, and no other instance takes over.
@@ -282,10 +282,10 @@ pub(super) fn of_refusing(shard: &ShardState) -> Option<Action> {
 }
 
 /// Proposes a remedy, if an instance needs one.
-pub(super) fn propose(shard: &ShardState, ShardMemory { losses, full, .. }: &ShardMemory) -> Option<Action> {
+pub(super) fn propose(shard: &ShardState, ShardMemory { losses, .. }: &ShardMemory) -> Option<Action> {
     let may_restart = |pod: &Pod, purpose| {
         !losses.restarted.contains_key(&pod.name)
-            && !full.contains(&pod.name)
+            && !shard.full_volumes.contains(&pod.name)
             && may_go(shard, &pod.name, purpose).is_ok()
     };
     if needs_revival(shard, losses) {
@@ -308,7 +308,7 @@ pub(super) fn propose(shard: &ShardState, ShardMemory { losses, full, .. }: &Sha
     }
     let pod = lost.name.clone();
     // A pooler that waits for its dead PostgreSQL never answers a rewind, which would then hold up its restart.
-    if !lost.ready && full.contains(&pod) {
+    if !lost.ready && shard.full_volumes.contains(&pod) {
         return None;
     }
     if !lost.ready && may_restart(lost, Purpose::Restart) {

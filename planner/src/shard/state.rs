@@ -74,6 +74,8 @@ pub struct ShardState {
     pub misplaced: Option<String>,
     /// Uids of the pods whose data volumes are lost with their nodes, and may be replaced.
     pub lost_volumes: BTreeSet<String>,
+    /// Names of the pods whose data volumes are full. A new pod would not help them.
+    pub full_volumes: BTreeSet<String>,
     /// Uid of the pod whose PostgreSQL has stopped writing WAL as the primary.
     pub hung: Option<String>,
     /// Uid of a standby that follows the primary, but whose pooler has refused each query for a while.

@@ -13,7 +13,6 @@ const STEPS: u32 = 10;
 
 /// What is known about the step of an instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Work {
     /// A step reports its progress.
     Measured {

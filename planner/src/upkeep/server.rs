@@ -25,7 +25,6 @@ pub type Images = [String; 2];
 
 /// The observed server, and its clients.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Server {
     /// Its template. None if the Deployment does not exist.
     pub template: Option<Template>,
@@ -45,7 +44,6 @@ pub struct Server {
 
 /// The template of a server's Deployment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Template {
     /// Its images.
     pub images: Images,
@@ -57,7 +55,6 @@ pub struct Template {
 
 /// The state of a server's pod.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Health {
     /// It serves, with the template of its Deployment.
     Ready,
@@ -70,7 +67,6 @@ pub enum Health {
 
 /// An instance that uses a server.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Client {
     /// The images that it runs.
     pub images: Images,
@@ -82,7 +78,6 @@ pub struct Client {
 
 /// What happens to the Deployment of a server.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Step {
     /// It has the template of the spec already.
     Nothing,
@@ -94,7 +89,6 @@ pub enum Step {
 
 /// What an outdated server waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Awaited {
     /// The primary must run the new template first.
     Primary,

@@ -85,7 +85,7 @@ pub async fn restart(session: &Session, RestartArgs { name, wait, approve }: &Re
     let new = MultigresClusterSpec { restarted_at: Some(Time(time_of_day())), ..old.clone() };
     let mut patch = json!({ "spec": { "restartedAt": new.restarted_at } });
     if *approve {
-        patch["metadata"] = json!({ "annotations": { APPROVE: plan::id(&old, &new) } });
+        patch["metadata"] = json!({ "annotations": { APPROVE: plan::id(&old, &new, false) } });
     }
     let (changed, consequences) = merge::<MultigresCluster>(session, name, patch).await?;
     print_line(&format!("{name}: the operator replaces every pod, one at a time"))?;

@@ -149,7 +149,7 @@ async fn cut_over(session: &Session, name: &str, database: &str) -> anyhow::Resu
     let templates = new.spec.databases.as_ref().map(|databases| &databases.templates);
     let mut patch = json!({ "spec": { "databases": { "templates": templates } } });
     // The source may demand approval, even if this cluster does not.
-    patch["metadata"] = json!({ "annotations": { APPROVE: plan::id(&old.spec, &new.spec) } });
+    patch["metadata"] = json!({ "annotations": { APPROVE: plan::id(&old.spec, &new.spec, false) } });
     let (_, consequences) = change::merge::<MultigresCluster>(session, name, patch).await?;
     Ok(change::print_consequences(&consequences)?)
 }

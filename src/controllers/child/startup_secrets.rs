@@ -252,7 +252,7 @@ mod tests {
         for (lifetime, earliest, latest) in
             [(hours(90 * 24), WARNING, WARNING), (hours(3), hours(1), hours(2))]
         {
-            let issued = authority.issue_for(&names, now, lifetime).unwrap();
+            let issued = authority.issue(&names, now, lifetime).unwrap();
             let values = [("tls.crt", issued.certificate_pem()), ("tls.key", issued.key_pem())];
             let reading = of_certificate("uid", &secret("a", &values)).unwrap();
             let left = issued.not_after().duration_since(reading.warns_from.unwrap()).unwrap();

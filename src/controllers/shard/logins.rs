@@ -23,8 +23,7 @@ use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, Truth};
 use multigres_planner::consensus_tables::concealment;
 use multigres_planner::logins::{
-    ARCHIVE_VOTES, Declared, FoundRole, MONITOR, ROLES, RolePlan, WantedRole, is_hash, plan_declared,
-    protection,
+    ARCHIVE_VOTES, Declared, FoundRole, MONITOR, ROLES, RolePlan, is_hash, plan, protection,
 };
 use multigres_planner::password::StoredPassword;
 use multigres_planner::{Moment, Reason};
@@ -140,7 +139,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     }
     if shard.spec.has_monitor() {
         let password = passwords::of_exporter(shard, cx).await.map_err(|trouble| troubles.push(trouble));
-        wanted.push(WantedRole::of_exporter(password.ok()).into());
+        wanted.push(Declared::of_exporter(password.ok()));
     }
     let with_hash = wanted.iter().find(|role| role.password.as_deref().is_some_and(is_hash));
     cx.memory.with(shard, |known| known.logins.role_with_hash = with_hash.map(|role| role.name.to_owned()));
@@ -268,7 +267,7 @@ async fn change(
         // Roles of applications are not removed from a shard that no longer has the record.
         found.retain(|role| role.name == MONITOR);
     }
-    let plan = plan_declared(wanted, &found);
+    let plan = plan(wanted, &found);
     if !plan.statements.is_empty() {
         // The plan may give the database an owner, from which the superuser needs more protection.
         topology::execute(shard, cx, plan.request(protection)).await?;
@@ -340,12 +339,12 @@ mod tests {
 
     #[test]
     fn a_role_stays_in_the_status_while_its_secret_is_unreadable() {
-        let roles = ["new", "known", "silent", "never"]
-            .map(|name| DatabaseRole { name: name.to_owned(), ..DatabaseRole::default() });
-        let passwords = [Some("a"), Some("b"), None, None].map(|password| password.map(str::to_owned));
-        let wanted = roles.iter().zip(passwords);
-        let wanted: Vec<_> =
-            wanted.map(|(role, password)| WantedRole::of_application(role, password).into()).collect();
+        let roles = [("new", Some("a")), ("known", Some("b")), ("silent", None), ("never", None)];
+        let wanted = roles.map(|(name, password)| {
+            let mut role = Declared::of_exporter(password.map(str::to_owned));
+            role.name = name;
+            role
+        });
         let names = able_to_log_in(&wanted, &["known", "silent", "removed"].map(str::to_owned));
         assert_eq!(names.into_iter().collect::<Vec<_>>(), ["known", "new", "silent"]);
     }

@@ -95,7 +95,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     };
     // The other facts are found with the help of these.
     let server = backups::plan_server(shard, cx, manifests, &state, &labeled).await;
-    space::note(shard, cx, &state);
+    space::note(shard, cx, &mut state);
     let slots = slots::compare(shard, cx, &state);
     state.is_consensus_lost = cx.memory.with(shard, |known| known.inspection.is_consensus_lost());
     state.hung = commits::hung_uid(shard, cx);

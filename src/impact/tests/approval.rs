@@ -63,7 +63,7 @@ proptest! {
             cluster.spec.changes = Some(Box::new(ChangePolicy { approval: Some(approval), ..ChangePolicy::default() }));
         }
         prop_assert!(harm < least || !refusals(&old, &new).is_empty());
-        let id = plan::id_of_plan(&old.spec, &new.spec, deletes_volumes);
+        let id = plan::id(&old.spec, &new.spec, deletes_volumes);
         new.metadata.annotations.get_or_insert_default().insert(APPROVE.to_owned(), id);
         prop_assert_eq!(refusals(&old, &new), others);
     }

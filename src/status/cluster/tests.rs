@@ -56,7 +56,11 @@ fn a_rehearsal_is_progress_and_its_failure_needs_a_person() {
         view.changes = serde_json::from_value(changes).unwrap();
         let (shard, of) = (&mut view.children.shards[0], Rehearsal::default());
         shard.spec.pods.rehearsals.push(of.clone());
-        shard.status.as_mut().unwrap().rehearsals.push(RehearsalStatus::new(of, passed, String::new()));
+        shard.status.as_mut().unwrap().rehearsals.push(RehearsalStatus {
+            of,
+            passed,
+            message: String::new(),
+        });
         assert_eq!(condition_of(&view, "Ready"), (passed.eq(&Truth::True).into(), ready));
         let found =
             ["Progressing", "Stalled", "ChangesWaiting", "Available"].map(|it| condition_of(&view, it).0);

@@ -68,7 +68,7 @@ pub(crate) fn unapproved(
         return None;
     }
     lines.extend(readable(plan.added.iter().cloned()));
-    let id = plan::id_of_plan(&old.spec, &new.spec, plan.deletes_volumes);
+    let id = plan::id(&old.spec, &new.spec, plan.deletes_volumes);
     refusal(old.annotations().get(APPROVE), new, &id, &lines)
 }
 
@@ -82,7 +82,7 @@ pub(crate) fn unapproved_creation(new: &MultigresCluster, lookup: &dyn Lookup) -
     for database in without.databases.iter_mut().flat_map(|databases| &mut databases.templates) {
         database.spec.import_from = None;
     }
-    refusal(None, new, &plan::id(&without, &new.spec), &lines)
+    refusal(None, new, &plan::id(&without, &new.spec, false), &lines)
 }
 
 /// The error, unless the annotation changes from `before` to this id.
@@ -264,7 +264,7 @@ mod tests {
             [cluster(json!({"approval": "Disruptive"}), before), cluster(Value::Null, given)]
         };
         let [old, new] = update(None, None);
-        let id = plan::id(&old.spec, &new.spec);
+        let id = plan::id(&old.spec, &new.spec, false);
         let (id, other) = (Some(id.as_str()), Some("0123456789"));
         for (before, given, expected) in [
             (None, id, None),

@@ -72,7 +72,7 @@ fn check(spec: &Path<'_>, contents: &Contents<'_>, needs: &[(bool, &str)], repor
             let message = "gateways serve only the main database; remove this field";
             report.error(&path.field("connection"), Reason::Forbidden, "", message);
         }
-        if role.attributes.contains(&RoleAttribute::Replication) {
+        if role.has(RoleAttribute::Replication) {
             let message = "with replication, the role could copy all databases of the instances; remove it, or give its \
                            database instances of its own";
             report.error(&path.field("attributes"), Reason::Forbidden, "", message);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use multigres_crds::labels::ACKNOWLEDGE;
-use multigres_crds::v1alpha1::{DatabaseRole, MultigresClusterSpec, OwnersActAs, RoleAccess};
+use multigres_crds::v1alpha1::{DatabaseRole, MultigresClusterSpec, OwnersActAs, RoleAccess, RoleAttribute};
 
 use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
@@ -90,17 +90,19 @@ fn check(
         let Some((first, databases)) = roles.get(role.name.as_str()) else { return };
         let mut refuse = |field: &str, message: &str| report.error(&path.field(field), Reason::Forbidden, message, message);
         let is_same = |other: &DatabaseRole| {
-            *role == DatabaseRole { name: role.name.clone(), access: role.access, has_no_access: role.has_no_access, ..other.clone() }
+            let (name, attributes) = (role.name.clone(), role.attributes.clone());
+            attributes.iter().chain(&other.attributes).all(|&it| role.has(it) && other.has(it))
+                && *role == DatabaseRole { name, access: role.access, attributes, ..other.clone() }
         };
         if databases.len() > 1 && !is_same(first) && !is_same(&DatabaseRole::default()) {
             refuse("name", "an earlier entry has the settings of this role; write only name and access here");
         }
-        if role.rights() == Some(RoleAccess::Owner) && !has_own_owners {
+        if role.access == RoleAccess::Owner && !has_own_owners {
             if databases.len() > 1 {
                 refuse("access", "an owner can have only one database while it acts as its group; set spec.databases.ownersActAs: Themselves");
             } else if !role.member_of.is_empty() {
                 refuse("memberOf", NEEDS_ITSELF);
-            } else if role.creates_roles || role.is_superuser {
+            } else if role.has(RoleAttribute::CreateRole) || role.has(RoleAttribute::Superuser) {
                 refuse("attributes", NEEDS_ITSELF);
             }
         }
@@ -168,9 +170,9 @@ fn powerful_roles(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let contents = Contents::of(database.template);
         contents.each_role(&path.field("spec"), |path, role, _| {
             let is_member = |groups: &[&str]| role.member_of.iter().any(|name| groups.contains(&name.as_str()));
-            let (field, power) = if role.is_superuser {
+            let (field, power) = if role.has(RoleAttribute::Superuser) {
                 ("attributes", "a superuser reaches all databases, files and backups of the instances, and can break their failover")
-            } else if role.creates_roles && major(cx.new.spec(), database).is_none_or(|major| major < 16) {
+            } else if role.has(RoleAttribute::CreateRole) && major(cx.new.spec(), database).is_none_or(|major| major < 16) {
                 ("attributes", "before PostgreSQL 16, a role with createrole can make itself a superuser")
             } else if is_member(&["pg_read_all_data"]) {
                 ("memberOf", "pg_read_all_data can read the verifiers of all passwords, unlike access: readOnly")

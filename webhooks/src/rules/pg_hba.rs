@@ -229,9 +229,9 @@ fn without_reject(template: &DatabaseTemplate) -> Option<String> {
 
 fn shared_bypass(roles: &[DatabaseRole]) -> Option<String> {
     let owner = |has_it: bool| {
-        roles.iter().find(|role| {
-            role.access == RoleAccess::Owner && role.attributes.contains(&RoleAttribute::BypassRls) == has_it
-        })
+        roles
+            .iter()
+            .find(|role| role.access == RoleAccess::Owner && role.has(RoleAttribute::BypassRls) == has_it)
     };
     let other = owner(true).and(owner(false))?;
     Some(format!("owner {} gets bypassrls from another owner; set it on all or none", quote(&other.name)))

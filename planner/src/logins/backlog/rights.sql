@@ -1,4 +1,4 @@
--- The objects that lack the rights of `access.sql`, for the groups beside that of `task`.
+-- The objects that lack the rights of `existing_objects.sql`, for the groups beside that of `task`.
 select 0, false, here, classid, objid, pg_catalog.replace(case
     when task.kind = 'unread_sequences' then 'grant select on sequence %1$s to multigres_read_only@'
     when relkind is null then 'grant usage on schema %1$s to multigres_read_only@; grant create on schema %1$s to multigres_owner@'

@@ -29,8 +29,10 @@ impl RolePlan {
                     && role.is_member_of(&group)
                     && roles.iter().all(|(other, _)| other.name != role.name)
             };
-            let ordinary =
-                owners.iter().map(|(role, _)| role).filter(|role| !role.attributes.contains(&"superuser"));
+            let ordinary = owners
+                .iter()
+                .map(|(role, _)| role)
+                .filter(|role| !role.attributes.contains(&RoleAttribute::Superuser));
             let mut names: Vec<&str> = ordinary.map(|role| role.name).collect();
             names.extend(found.iter().filter(is_locked).map(|role| role.name.as_str()));
             // A new role has no objects.

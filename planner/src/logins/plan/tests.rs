@@ -1,9 +1,25 @@
-use multigres_crds::v1alpha1::RoleAccess;
+use multigres_crds::v1alpha1::{DatabaseRole, RoleAccess};
 
 use super::*;
+use crate::logins::declared::{MONITOR, STATISTICS};
+use crate::logins::groups::group;
 
 fn role(name: &str, access: RoleAccess) -> DatabaseRole {
     DatabaseRole { name: name.to_owned(), access, ..DatabaseRole::default() }
+}
+
+/// A role of one database, whose owners act as their group.
+fn declared<'a>(role: &'a DatabaseRole, database: Option<&'a str>, password: Option<&str>) -> Declared<'a> {
+    Declared {
+        name: &role.name,
+        password: password.map(str::to_owned),
+        places: vec![(database, group(role.access))],
+        attributes: &role.attributes,
+        member_of: &[],
+        connection_limit: role.connection_limit,
+        can_log_in: true,
+        is_itself: false,
+    }
 }
 
 fn membership(group: &str) -> Membership {
@@ -31,7 +47,7 @@ fn with_groups(roles: &[FoundRole]) -> Vec<FoundRole> {
 
 /// The plan for one role, with verifiers left out.
 fn planned(role: &DatabaseRole, password: Option<&str>, found: &[FoundRole]) -> RolePlan {
-    without_verifiers(plan(&[WantedRole::of_application(role, password.map(str::to_owned))], found))
+    without_verifiers(plan(&[declared(role, None, password)], found))
 }
 
 fn without_verifiers(mut plan: RolePlan) -> RolePlan {
@@ -94,25 +110,21 @@ fn a_role_with_another_access_loses_its_rights_and_sessions() {
     let owned = backlog::hand_over(None, &["app"], OWNER);
     let accesses = [RoleAccess::Owner, RoleAccess::ReadWrite, RoleAccess::ReadOnly];
     for (before, after) in accesses.into_iter().flat_map(|before| accesses.map(|after| (before, after))) {
-        let plan =
-            planned(&role("app", after), Some("secret"), &with_groups(&[found("app", group(Some(before)))]));
+        let plan = planned(&role("app", after), Some("secret"), &with_groups(&[found("app", group(before))]));
         if before == after {
             assert_eq!(plan, RolePlan::default());
             continue;
         }
         // The Secret of a leaked password may have been deleted.
-        assert_eq!(
-            planned(&role("app", after), None, &with_groups(&[found("app", group(Some(before)))])),
-            plan
-        );
+        assert_eq!(planned(&role("app", after), None, &with_groups(&[found("app", group(before))])), plan);
         let request = plan.request("further");
         let (transaction, afterwards) = request.split_once("further;\ncommit;\n").unwrap();
         assert_eq!(afterwards, end_sessions("app"));
         assert!(
-            transaction.contains(&format!("revoke \"{}\" from \"app\" cascade", group(Some(before)))),
+            transaction.contains(&format!("revoke \"{}\" from \"app\" cascade", group(before))),
             "{request}"
         );
-        assert!(transaction.contains(&format!("grant {} to \"app\"", group(Some(after)))), "{request}");
+        assert!(transaction.contains(&format!("grant {} to \"app\"", group(after))), "{request}");
         assert_eq!(transaction.contains(&owned), [before, after].contains(&RoleAccess::Owner), "{request}");
         assert_eq!(transaction.contains("set role to none"), after != RoleAccess::Owner, "{request}");
     }
@@ -139,7 +151,7 @@ fn a_role_that_is_taken_over_loses_its_attributes_and_groups() {
 #[test]
 fn the_exporter_can_only_read_statistics() {
     let planned = |found: &[FoundRole]| {
-        without_verifiers(plan(&[WantedRole::of_exporter(Some("secret".to_owned()))], found)).statements
+        without_verifiers(plan(&[Declared::of_exporter(Some("secret".to_owned()))], found)).statements
     };
     let created = [
         "create role \"multigres_monitor\"",
@@ -216,8 +228,7 @@ fn a_role_loses_only_the_attributes_that_the_operator_has_given() {
 #[test]
 fn a_role_is_locked_until_its_further_database_exists() {
     let app = role("app", RoleAccess::Owner);
-    let moved =
-        WantedRole { database: Some("wiki"), ..WantedRole::of_application(&app, Some("secret".to_owned())) };
+    let moved = declared(&app, Some("wiki"), Some("secret"));
     let plan = plan(&[moved], &with_groups(&[found("app", OWNER)]));
     assert_eq!(plan.waiting, ["app"]);
     assert_eq!(plan.statements, ["alter role \"app\" nologin"]);

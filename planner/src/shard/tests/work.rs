@@ -72,7 +72,7 @@ fn no_pod_is_ended_for_a_full_volume_unless_another_can_lead() {
         [(stopped, "", false), (stopped, "a-0", true), (refusing, "", false), (refusing, "a-0", true)]
     {
         let mut passes = Passes::new(shard(), change);
-        passes.memory.note_full_volumes(all.iter().filter(|pod| *pod != spared).cloned().collect());
+        passes.shard.full_volumes = all.iter().filter(|pod| *pod != spared).cloned().collect();
         let has_ended = (1..60).any(|pass| matches!(passes.at(pass * 5).action, Some(Action::End { .. })));
         assert_eq!(has_ended, ends, "all but {spared:?} are full");
     }
@@ -87,7 +87,7 @@ fn an_instance_has_a_minute_to_start_once_its_volume_has_room() {
             change(shard);
         });
         let ended = (5..900).step_by(5).find(|second| {
-            passes.memory.note_full_volumes((*second < 300).then(|| "a-0".to_owned()).into_iter().collect());
+            passes.shard.full_volumes = (*second < 300).then(|| "a-0".to_owned()).into_iter().collect();
             matches!(passes.at(*second).action, Some(Action::End { .. }))
         });
         assert_eq!(ended, Some(360));
@@ -97,9 +97,9 @@ fn an_instance_has_a_minute_to_start_once_its_volume_has_room() {
 #[test]
 fn a_stopped_instance_is_not_rewound_while_its_volume_is_full() {
     let mut passes = Passes::new(shard(), |shard| shard.stop("a-0"));
-    passes.memory.note_full_volumes(["a-0".to_owned()].into());
+    passes.shard.full_volumes = ["a-0".to_owned()].into();
     assert_eq!(passes.during(0..300), "");
-    passes.memory.note_full_volumes([].into());
+    passes.shard.full_volumes = [].into();
     assert_eq!(passes.during(300..361), "360: restart a-0");
 }
 

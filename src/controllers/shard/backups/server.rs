@@ -189,11 +189,11 @@ async fn template(shard: &MultiShard, cx: &Context, wanted: &Manifest, seen: &Ob
     let pod = live.spec.iter().filter_map(|spec| spec.template.spec.as_ref());
     let mut claims =
         pod.flat_map(|pod| pod.volumes.iter().flatten()).flat_map(|it| &it.persistent_volume_claim);
-    let mut template = Template::default();
-    template.images = images(&Manifest::new(&live));
-    template.is_outdated =
-        [changed, added, dropped].concat().iter().any(|it| it.starts_with("/spec/template"));
-    template.has_other_claim = !claims.any(|claim| claim.claim_name == shard.spec.backup_claim());
+    let template = Template {
+        images: images(&Manifest::new(&live)),
+        is_outdated: [changed, added, dropped].concat().iter().any(|it| it.starts_with("/spec/template")),
+        has_other_claim: !claims.any(|claim| claim.claim_name == shard.spec.backup_claim()),
+    };
     cx.memory.backups.known(shard, |known| known.server.compared = Some((occasion, template.clone())));
     Some(template)
 }
@@ -220,12 +220,11 @@ async fn health(shard: &MultiShard, cx: &Context, seen: &Observed) -> Health {
 fn client(pod: &Observed) -> Option<Client> {
     let instance = pod.instance.as_ref()?;
     let image = |name: &str| instance.images.get(name).cloned();
-    let mut client = Client::default();
-    client.images = [image("install-pgctld").or_else(|| image("pgctld"))?, image("multipooler")?];
-    client.is_copying = instance.is_copying;
-    client.is_refused =
-        matches!(&instance.failed_check, Some(FailedCheck::Copy { why }) if is_other_version(why));
-    Some(client)
+    Some(Client {
+        images: [image("install-pgctld").or_else(|| image("pgctld"))?, image("multipooler")?],
+        is_copying: instance.is_copying,
+        is_refused: matches!(&instance.failed_check, Some(FailedCheck::Copy { why }) if is_other_version(why)),
+    })
 }
 
 /// True if the last survey of the present primary has met another version of pgBackRest.

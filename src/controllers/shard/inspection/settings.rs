@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use multigres_crds::v1alpha1::{MultiShard, PARAMETERS_OVERRIDDEN, READ_ONLY, SUBSCRIPTIONS_AT_RISK};
 use multigres_planner::Reason;
-use multigres_planner::settings::review_with;
+use multigres_planner::settings::review;
 use multigres_webhooks::report::{quote, shorten};
 use postgres_protocol::escape::escape_identifier;
 
@@ -44,7 +44,7 @@ pub fn fault(pod: &str, answer: &Inspection) -> Option<Trouble> {
 /// The condition about the values of `ALTER SYSTEM` that differ from the spec.
 pub fn overridden(shard: &MultiShard, answers: &BTreeMap<String, Inspection>) -> Option<ConditionState> {
     let lines = answers.iter().filter_map(|(pod, answer)| {
-        let overrides = review_with(&shard.spec, &answer.stored, &answer.read_at_start).overrides;
+        let overrides = review(&shard.spec, &answer.stored, &answer.read_at_start).overrides;
         (!overrides.is_empty()).then(|| format!("pod {pod} has {}", overrides.join(", ")))
     });
     let lines: Vec<String> = lines.collect();
@@ -113,7 +113,7 @@ pub async fn repair(
     if shard.spec.paused || !roles.has_joined(pod) || cx.memory.hands_over(shard) {
         return Ok(());
     }
-    let repairs = review_with(&shard.spec, &answer.stored, &answer.read_at_start).repairs;
+    let repairs = review(&shard.spec, &answer.stored, &answer.read_at_start).repairs;
     let (mut names, statements): (Vec<&str>, Vec<&str>) =
         repairs.iter().map(|(name, it)| (name.as_str(), it.as_str())).unzip();
     if !statements.is_empty() {

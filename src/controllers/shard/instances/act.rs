@@ -174,8 +174,7 @@ impl Actor<'_> {
             let why = if self.cx.memory.with(self.shard, |known| known.planner.replaceable() == Some(pod)) {
                 "no rewind has worked, so a backup replaces its data. Its diverged WAL stays in /data/rewound"
                     .to_owned()
-            } else if let Some(moved) =
-                self.nodes.spread.next.as_ref().filter(|_| *cause == Cause::NotPreferred)
+            } else if let Some(moved) = self.nodes.spread.next.as_ref().filter(|_| *cause == Cause::Misplaced)
             {
                 moved.note(self.shard, self.cx);
                 moved.why()

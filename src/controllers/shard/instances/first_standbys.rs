@@ -49,7 +49,7 @@ fn under_way(MultiShard { spec, status, .. }: &MultiShard) -> Option<FirstStandb
     let mut pools = status.pools.iter().filter(|(_, pool)| pool.desired_instances > 0);
     let (name, pool) = pools.next().filter(|_| pools.next().is_none())?;
     let had_one = pool.desired_instances == 1 && status.initialized != Truth::False;
-    had_one.then(|| FirstStandbys::new(name.clone(), Step::Restarting))
+    had_one.then(|| FirstStandbys { pool: name.clone(), step: Step::Restarting })
 }
 
 /// Takes the next step, and returns the record for the status.
@@ -65,7 +65,7 @@ pub async fn advance(
         return recorded.filter(|_| !spec.durability_policy.is_single());
     };
     if !has_instance_in(spec, &pool) {
-        return recorded.or(Some(FirstStandbys::new(pool, Step::Restarting)));
+        return recorded.or(Some(FirstStandbys { pool, step: Step::Restarting }));
     }
     let has_sets = pass.wanted.manifests.iter().any(|it| it.resource.kind == "StatefulSet");
     if spec.paused || !has_sets || pass.has_failed() {
@@ -83,7 +83,7 @@ pub async fn advance(
         Some(Step::Copying) if !cx.topology.is_absent() && !enlist(shard, cx).await => Step::Copying,
         Some(_) => Step::Done,
     };
-    Some(FirstStandbys::new(pool, step))
+    Some(FirstStandbys { pool, step })
 }
 
 /// True once the standbys are voters.

@@ -117,7 +117,7 @@ impl Check<'_> {
                 refused = Some(Trouble::passing(Reason::DatabasePending, message));
             } else if complete.is_none()
                 && let Some(why) =
-                    self.change(further::provide_listed(&spec.database, database, found.is_some())).await?
+                    self.change(further::provide(&spec.database, database, found.is_some())).await?
             {
                 let message = format!("Database {} cannot be created: {why}.", quote(name));
                 refused = Some(Trouble::passing(Reason::DatabasePending, message));

@@ -54,7 +54,7 @@ pub async fn advance(shard: &MultiShard, cx: &Context) -> Vec<RehearsalStatus> {
     let mut current = None;
     if let Some(of) = shard.next_rehearsal().filter(|_| !shard.spec.paused) {
         let (passed, message) = step(shard, cx, of).await;
-        current = Some(RehearsalStatus::new(of.clone(), passed, message));
+        current = Some(RehearsalStatus { of: of.clone(), passed, message });
     } else {
         cx.memory.with(shard, |known| known.restore.rehearsal = Memory::default());
     }

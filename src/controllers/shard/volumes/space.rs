@@ -77,7 +77,7 @@ pub async fn measure(
 
 /// Forgets old measurements, and tells the planner which volumes are full. A volume on which PostgreSQL refuses each login
 /// cannot be measured, and counts as full.
-pub fn note(shard: &MultiShard, cx: &Context, state: &ShardState) {
+pub fn note(shard: &MultiShard, cx: &Context, state: &mut ShardState) {
     cx.memory.with(shard, |known| {
         known
             .volumes
@@ -93,7 +93,7 @@ pub fn note(shard: &MultiShard, cx: &Context, state: &ShardState) {
             }
         }
         let full = known.volumes.readings.iter().filter(|(_, reading)| reading.data.is_full());
-        known.planner.note_full_volumes(full.map(|(pod, _)| pod.clone()).collect());
+        state.full_volumes = full.map(|(pod, _)| pod.clone()).collect();
     });
 }
 

@@ -99,7 +99,7 @@ impl World {
         }
         check(self.secret.is_some(), "the new pod cannot start");
         self.judge_vote(slot, check);
-        if *cause == Cause::NotPreferred {
+        if matches!(cause, Cause::Misplaced | Cause::NotPreferred) {
             check(!self.is_window_closed, "a move ignores the window");
             check(self.primary != Some(slot), "the primary is moved");
             self.judge_copies(slot, check);

@@ -90,6 +90,7 @@ impl World {
             has_new_cohort: false,
             is_rejoining: false,
             importer: None,
+            full_volumes: BTreeSet::new(),
             new_root: NewRoot::default(),
         };
         OMITTED.get().inspect(|omit| omit(&mut shard));

@@ -1,10 +1,9 @@
--- Creates the groups whose members are the roles of applications, and grants them their rights: to the tables that
--- exist, and to those that owners or the superuser create later. `rights.sql` then replaces the superuser's part.
+-- Creates the groups whose members are the roles of applications, and grants them their rights to the tables that
+-- owners or the superuser create later. `rights.sql` then replaces the superuser's part.
 set local search_path = pg_catalog, pg_temp;
 do $$
 declare
   name pg_catalog.text;
-  place pg_catalog.text;
 begin
   foreach name in array array['multigres_owner', 'multigres_read_write', 'multigres_read_only'] loop
     if pg_catalog.to_regrole(name) is null then
@@ -12,19 +11,6 @@ begin
     end if;
   end loop;
   execute pg_catalog.format('alter database %I owner to multigres_owner', pg_catalog.current_database());
-  for place in
-    select pg_catalog.quote_ident(nspname) from pg_catalog.pg_namespace
-    where nspname !~ '^pg_' and nspname not in ('information_schema', 'multigres', 'multigres_shard')
-  loop
-    execute pg_catalog.format('grant usage on schema %s to multigres_read_only', place);
-    execute pg_catalog.format('grant create on schema %s to multigres_owner', place);
-    execute pg_catalog.format('grant select on all tables in schema %s to multigres_read_only', place);
-    execute pg_catalog.format('grant select on all sequences in schema %s to multigres_read_only', place);
-    execute pg_catalog.format(
-      'grant insert, update, delete, truncate on all tables in schema %s to multigres_read_write', place);
-    execute pg_catalog.format(
-      'grant usage, select, update on all sequences in schema %s to multigres_read_write', place);
-  end loop;
 end
 $$;
 grant multigres_read_only to multigres_read_write;
