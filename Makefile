@@ -14,7 +14,7 @@ CARGO_BUILD := $(CARGO) build $(SELECTION) --test testbed
 TESTBED := $(or $(CARGO_TARGET_DIR),target)/debug/testbed
 
 # Scripts from before shellcheck was a part of the lints. All others must pass it.
-UNCHECKED_SCRIPTS := $(addprefix src/pod/frozen/,hang.sh own_image/check.sh own_image/install.sh pgpass.sh reload.sh) \
+UNCHECKED_SCRIPTS := $(addprefix src/pod/template/own_image/,check.sh install.sh) \
 	$(addprefix src/pod/,jobs/restore.sh live/bucket_keys.sh live/check_bucket.sh) \
 	$(addprefix tests/,demo/demo.sh fuzz/fuzz.sh image/image.sh) \
 	$(addprefix tests/testbed/src/,images/official.sh images/rootfs.sh namespaces.sh)

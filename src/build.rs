@@ -44,10 +44,10 @@ use std::time::Duration;
 use multigres_certs::Timing;
 use multigres_crds::defaults;
 
+pub use instance::entry::LOG_VARIABLE;
 pub use instance::initdb::CHECK_INITDB;
 pub use instance::parameters::needs_restart;
 pub use instance::pooler::pooler_host;
-pub use instance::server_log::LOG_VARIABLE;
 pub use instance::{bucket_mark, compare, direct, first_copy, pgbackrest, pooler_role, reload};
 pub use manifest::{Manifest, Ownership};
 pub use multi_cell::READS;

@@ -10,7 +10,6 @@ mod import;
 mod logins;
 mod pod;
 mod postgres;
-mod revisions;
 mod tiers;
 mod validate;
 mod votes;

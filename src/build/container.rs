@@ -1,9 +1,8 @@
 //! Containers: the settings that all have in common, and those of Multigres' own components.
 
 use k8s_openapi::api::core::v1::{
-    Capabilities, ConfigMapKeySelector, Container, ContainerPort, EnvVar, EnvVarSource, ExecAction,
-    HTTPGetAction, ObjectFieldSelector, Probe, ResourceRequirements, SecretKeySelector, SecurityContext,
-    TCPSocketAction,
+    Capabilities, ConfigMapKeySelector, Container, ContainerPort, EnvVar, EnvVarSource, HTTPGetAction,
+    ObjectFieldSelector, Probe, ResourceRequirements, SecretKeySelector, SecurityContext, TCPSocketAction,
 };
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use multigres_crds::v1alpha1::{self as api, Amounts, TopologyReference};
@@ -143,21 +142,6 @@ pub fn http_get(path: &str, port: i32) -> Probe {
 pub fn tcp_connect(port: i32) -> Probe {
     let action = TCPSocketAction { port: IntOrString::Int(port), host: None };
     Probe { tcp_socket: Some(action), ..Probe::default() }
-}
-
-/// A probe that runs a command in the container.
-pub fn exec(command: &[&str]) -> Probe {
-    let command = command.iter().map(|&word| word.to_owned()).collect();
-    Probe { exec: Some(ExecAction { command: Some(command) }), ..Probe::default() }
-}
-
-/// Runs a script before the command of a probe. The script gets its own arguments and then this command, which it must
-/// execute in the end.
-pub fn with_script_before(probe: Probe, name: &str, script: &str, arguments: &[&str]) -> Probe {
-    let command = probe.exec.and_then(|exec| exec.command).unwrap_or_default();
-    let before = [&["sh", "-c", script, name][..], arguments].concat();
-    let command = before.into_iter().map(str::to_owned).chain(command).collect();
-    Probe { exec: Some(ExecAction { command: Some(command) }), ..probe }
 }
 
 /// First words of a command line that puts the next word on the path, and runs the rest.

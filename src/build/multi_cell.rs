@@ -5,7 +5,6 @@ use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_crds::labels::Labels;
 use multigres_crds::resolve::{gateways_have_budget, reads_port};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec};
 use multigres_crds::{defaults, names};
 
@@ -75,10 +74,8 @@ fn gateways(cell: &MultiCell) -> Manifest {
     {
         *grace += i64::from(drain_seconds(spec));
     }
-    add_keepalives(&mut template, &spec.pods);
-    if spec.pods.has(Feature::WideSpread) {
-        spread_each_template(template.spec.get_or_insert_default());
-    }
+    add_keepalives(&mut template);
+    spread_each_template(template.spec.get_or_insert_default());
     let certificate = cell.status.as_ref().and_then(|status| status.certificate.as_ref());
     annotate(&mut template, renewed::CERTIFICATE, certificate.and_then(|secret| secret.renewed.as_ref()));
     let certificate = cell.status.as_ref().and_then(|status| status.internal_certificate.as_ref());
@@ -103,8 +100,7 @@ fn client_ports(spec: &MultiCellSpec) -> Vec<i32> {
 }
 
 fn drain_seconds(spec: &MultiCellSpec) -> i32 {
-    let default = if spec.pods.has(Feature::PatientGateways) { defaults::DRAIN_SECONDS } else { 0 };
-    spec.multi_gateway.drain_seconds.unwrap_or(default)
+    spec.multi_gateway.drain_seconds.unwrap_or(defaults::DRAIN_SECONDS)
 }
 
 fn gateway_service(cell: &MultiCell, metadata: ObjectMeta, labels: &Labels) -> Service {
@@ -151,15 +147,11 @@ fn gateway(cell: &MultiCell) -> Container {
         // During a failover, queries wait instead of failing.
         "--buffer-enabled=true".to_owned(),
     ];
-    if spec.pods.has(Feature::Handovers) {
-        args.extend(BUFFER.map(str::to_owned));
-    }
+    args.extend(BUFFER.map(str::to_owned));
     if spec.readers_cell.is_some() {
         args.extend(LAG.map(str::to_owned));
     }
-    let timeout =
-        gateway.statement_timeout.as_deref().or(spec.pods.has(Feature::PatientGateways).then_some("0s"));
-    args.extend(timeout.map(|timeout| format!("--statement-timeout={timeout}")));
+    args.push(format!("--statement-timeout={}", gateway.statement_timeout.as_deref().unwrap_or("0s")));
     if gateway.tls.is_some() {
         args.push(format!("--pg-tls-cert-file={TLS_PATH}/tls.crt"));
         args.push(format!("--pg-tls-key-file={TLS_PATH}/tls.key"));

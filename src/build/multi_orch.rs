@@ -3,7 +3,6 @@
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
 use kube::ResourceExt;
 use multigres_crds::labels::{self, Labels};
-use multigres_crds::revision::{Addition, Feature};
 use multigres_crds::v1alpha1::{MultiOrch, MultiOrchSpec, OrchCell};
 
 use super::container::{ComponentContainer, with_read_only_root};
@@ -26,9 +25,9 @@ impl Build for MultiOrch {
         let policy = network_policy::policy(metadata.clone(), &labels, &spec.cluster, &spec.pods, env);
         // One orchestrator of any cell suffices. The only one must not block a drain.
         let pods: i32 = spec.cells.iter().map(|cell| replicas(spec, &cell.name)).sum();
-        let budget = || Manifest::new(&budget(metadata, labels.selector(), (pods > 1).into()));
+        let budget = Manifest::new(&budget(metadata, labels.selector(), (pods > 1).into()));
         let sets = spec.cells.iter().map(|cell| Manifest::new(&stateful_set(self, cell)));
-        policy.into_iter().chain(spec.pods.has(Feature::StatelessBudgets).then(budget)).chain(sets).collect()
+        policy.into_iter().chain([budget]).chain(sets).collect()
     }
 }
 
@@ -40,7 +39,7 @@ fn stateful_set(orch: &MultiOrch, cell: &OrchCell) -> StatefulSet {
     let labels = spec.labels().with(labels::CELL, &cell.name);
     let replicas = replicas(&orch.spec, &cell.name);
     let mut template = pod(orch, cell, &labels).template();
-    add_keepalives(&mut template, &spec.pods);
+    add_keepalives(&mut template);
     let certificate = orch.status.as_ref().and_then(|status| status.internal_certificate.as_ref());
     internal_tls::annotate_renewal(&mut template, certificate);
     StatefulSet {
@@ -89,30 +88,20 @@ fn turn(spec: &MultiOrchSpec, cell: &str) -> String {
 
 fn pod<'a>(orch: &'a MultiOrch, cell: &'a OrchCell, labels: &'a Labels) -> Pod<'a> {
     let spec = &orch.spec;
-    let mut args = vec![
+    let args = vec![
         format!("--cell={}", cell.name),
         "--service-id=$(POD_NAME)".to_owned(),
         format!("--watch-targets={}", spec.databases.join(",")),
-    ];
-    if spec.pods.has(Feature::OrchestratorTimeouts) {
         // A pooler sets up its own replication within 5 s. With a shorter timeout, multiorch would rewind about
         // every third healthy replica. It even stops one that has become the primary meanwhile, unless the timeout outlasts
         // the 45 s that it allows for the whole repair.
-        let timeout = if Addition::GENTLE_REPAIRS.is_in(spec.pods.workload_revision) { "60s" } else { "15s" };
-        args.push(format!("--verify-replication-timeout={timeout}"));
+        "--verify-replication-timeout=60s".to_owned(),
         // A primary that does not answer is replaced after this time, even if all standbys hear it. With a short one, an
         // orchestrator that was cut off replaces a healthy primary.
-        let threshold = if spec.pods.has(Feature::FallbackElections) { "24h" } else { "10s" };
-        args.push(format!("--leader-postgres-response-threshold={threshold}"));
-    }
-    if spec.pods.has(Feature::FallbackElections) {
-        args.push(format!("--leader-failover-grace-period-base={}", turn(spec, &cell.name)));
-        args.push("--leader-failover-grace-period-max-jitter=0s".to_owned());
-    } else if spec.pods.has(Feature::ElectionTime) {
-        // An election can take 7 s on a busy node. With the default of 4 s, the orchestrator of another cell would
-        // then replace the new primary, because it does not know the result of the election yet.
-        args.push("--leader-failover-grace-period-base=12s".to_owned());
-    }
+        "--leader-postgres-response-threshold=24h".to_owned(),
+        format!("--leader-failover-grace-period-base={}", turn(spec, &cell.name)),
+        "--leader-failover-grace-period-max-jitter=0s".to_owned(),
+    ];
     let multiorch = ComponentContainer {
         name: "multiorch",
         image: &spec.image,
@@ -128,7 +117,7 @@ fn pod<'a>(orch: &'a MultiOrch, cell: &'a OrchCell, labels: &'a Labels) -> Pod<'
         internal_tls::server_and_client(multiorch.container(), &spec.pods, &spec.cluster, &namespace);
     Pod {
         labels,
-        spread: if spec.pods.has(Feature::WideSpread) { spec.labels().selector() } else { labels.selector() },
+        spread: spec.labels().selector(),
         settings: &spec.pods,
         placement: cell.placement.as_deref(),
         custom_labels: &spec.pod_labels,

@@ -7,7 +7,6 @@ use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
-use multigres_crds::revision::{Addition, Feature};
 use multigres_crds::v1alpha1::{AccessMode, MultiShard, MultiShardSpec, MultiShardStatus, ShardPool};
 
 use super::instance::pooler::{self, Pooler};
@@ -75,10 +74,10 @@ pub fn disruption_budget(shard: &MultiShard, instances: i32) -> Manifest {
     Manifest::new(&one_may_be_missing(metadata, shard.labels.selector(), instances))
 }
 
-fn ports(shard: &MultiShardSpec) -> Vec<ServicePort> {
-    let ports = [("http", POOLER_HTTP), ("grpc", POOLER_GRPC), ("postgres", POSTGRES)];
-    let backups = shard.is_backed_up_by_standbys().then_some(("pgbackrest", PGBACKREST));
-    ports.into_iter().chain(backups).map(|(name, port)| service_port(name, port, port)).collect()
+fn ports() -> Vec<ServicePort> {
+    [("http", POOLER_HTTP), ("grpc", POOLER_GRPC), ("postgres", POSTGRES), ("pgbackrest", PGBACKREST)]
+        .map(|(name, port)| service_port(name, port, port))
+        .into()
 }
 
 /// True if the instances must run on one node, because only one can mount the backup volume. The scheduler does not know
@@ -92,8 +91,7 @@ fn shares_a_node(shard: &MultiShardSpec) -> bool {
         (&own.zone, &own.node_selector, &own.affinity) == (&first.zone, &first.node_selector, &first.affinity)
             && own.affinity.is_none_or(|affinity| affinity.pod_anti_affinity.is_none())
     };
-    shard.pods.has(Feature::SharedNode)
-        && !shard.backup.is_served()
+    !shard.backup.is_served()
         && !filesystem.volume_claim_template.access_modes.contains(&AccessMode::ReadWriteMany)
         && shard.pools.iter().all(may_share)
 }
@@ -122,17 +120,18 @@ impl<'a> ShardBuilder<'a> {
 
     /// The configuration of PostgreSQL.
     fn configuration(&self, env: &Environment) -> ConfigMap {
-        let files = [(pooler::PG_HBA_FILE, pooler::PG_HBA)].iter().chain(scripts::FILES);
+        let files = [(pooler::PG_HBA_FILE, pooler::PG_HBA), first_backup::FILE].iter().chain(scripts::FILES);
         let files = files
             .map(|&(name, text)| (name, text.to_owned()))
-            .chain(parameters::files(self.spec, reload::file(self.spec)))
+            .chain(parameters::files(reload::Configuration::of(self.spec).parameters))
             .chain(pg_hba::file(self.spec))
             .chain(bucket_check::file(self.spec, self.status))
-            .chain(pooler_role::file(self.spec))
-            .chain(first_backup::file(self.spec))
             .chain(single::file(self.spec, self.status))
-            .chain(compare::file(self.spec, &self.namespace, env))
-            .chain(first_copy::file(self.spec, self.status));
+            .chain([
+                pooler_role::file(),
+                compare::file(self.spec, &self.namespace, env),
+                first_copy::file(self.spec, self.status),
+            ]);
         ConfigMap {
             metadata: self.metadata(self.names().pg_hba()),
             data: Some(files.map(|(name, text)| (name.to_owned(), text)).collect()),
@@ -165,15 +164,13 @@ struct PoolBuilder<'a> {
 impl<'a> PoolBuilder<'a> {
     fn of(shard: &'a ShardBuilder<'a>, spec: &'a ShardPool) -> Self {
         let identity = shard.labels.clone().with(labels::POOL, &spec.name);
-        let labels =
-            identity.clone().with(labels::CELL, &spec.cell).with(labels::POOL_TYPE, spec.type_.as_str());
-        let flags = [
-            (labels::UNIT, shard.spec.unit),
-            (labels::AWAITS_HANDOVER, shard.spec.pods.has(Feature::Handovers)),
-            (labels::POOLER_ROLE, shard.spec.pods.has(Feature::PoolerRole)),
-        ];
-        let flags = flags.into_iter().filter(|(_, is_set)| *is_set);
-        let labels = flags.fold(labels, |labels, (flag, _)| labels.with(flag, "true"));
+        let labels = identity
+            .clone()
+            .with(labels::CELL, &spec.cell)
+            .with(labels::POOL_TYPE, spec.type_.as_str())
+            .with(labels::AWAITS_HANDOVER, "true")
+            .with(labels::POOLER_ROLE, "true");
+        let labels = if shard.spec.unit { labels.with(labels::UNIT, "true") } else { labels };
         Self { shard, spec, identity, labels }
     }
 
@@ -184,7 +181,7 @@ impl<'a> PoolBuilder<'a> {
     /// The headless Service that gives the pods of a StatefulSet their names.
     fn service(&self) -> Service {
         let metadata = self.metadata(self.shard.names().pool_headless(&self.spec.name));
-        headless_service(metadata, self.identity.selector(), ports(self.shard.spec))
+        headless_service(metadata, self.identity.selector(), ports())
     }
 
     /// One Service for each instance, whose address stays the same when the pod is replaced. Orchestrators and
@@ -196,7 +193,7 @@ impl<'a> PoolBuilder<'a> {
             let name = names::instance(&set, ordinal);
             let mut selector = self.identity.selector();
             selector.insert(POD_NAME.to_owned(), name.clone());
-            let service = service(self.metadata(name), selector, ports(self.shard.spec));
+            let service = service(self.metadata(name), selector, ports());
             Manifest::new(&with_not_ready_pods(service))
         })
     }
@@ -222,20 +219,17 @@ impl<'a> PoolBuilder<'a> {
             labels.insert(labels::REPOSITORY.to_owned(), server);
         }
         // Otherwise, a node with a reader is as full as one with a voter, and two voters end up on one node.
-        if Addition::VOTER_SPREAD.is_in(shard.pods.workload_revision) && shard.has_readers_in(self.spec) {
+        if shard.has_readers_in(self.spec) {
             let labels = template.metadata.get_or_insert_default().labels.get_or_insert_default();
             labels.insert(labels::READ_ONLY.to_owned(), "true".to_owned());
-        } else if Addition::VOTER_SPREAD.is_in(shard.pods.workload_revision) {
+        } else {
             spread_without(template.spec.get_or_insert_default(), labels::READ_ONLY);
         }
         if shares_a_node(shard) {
             keep_together(template.spec.get_or_insert_default(), self.shard.labels.selector());
         }
         if let Some(status) = self.shard.status {
-            let bucket =
-                status.bucket_credentials.as_ref().filter(|_| !shard.pods.has(Feature::BucketKeyReload));
             annotate(&mut template, renewed::PASSWORD, status.password_version.as_ref());
-            annotate(&mut template, renewed::BUCKET, bucket.and_then(|secret| secret.renewed.as_ref()));
             internal_tls::annotate_renewal(&mut template, status.internal_certificate.as_ref());
         }
         StatefulSet {

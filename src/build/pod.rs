@@ -7,7 +7,6 @@ use k8s_openapi::api::core::v1::{
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelectorRequirement;
 use kube::api::ObjectMeta;
 use multigres_crds::labels::Labels;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{ImagePullPolicy, Placement, PodSettings, StringMap};
 
 use super::object::{selector, unless_empty};
@@ -26,8 +25,6 @@ pub mod renewed {
     pub const PASSWORD: &str = "multigres.com/password-version";
     /// Not a Secret: the topology, in which pods register only when they start.
     pub const TOPOLOGY: &str = "multigres.com/topology-lost-at";
-    /// Credentials of the bucket with the backups.
-    pub const BUCKET: &str = "multigres.com/bucket-credentials";
 }
 
 /// Adds an annotation to a pod template, if it has a value.
@@ -40,16 +37,13 @@ pub fn annotate(template: &mut PodTemplateSpec, name: &str, value: Option<&Strin
 
 /// Makes the kernel close an idle connection soon after its peer has died. Multigres v0.1.0 sends no pings to etcd, so a
 /// watch would miss all changes for two hours after the node of its member has failed.
-pub fn add_keepalives(template: &mut PodTemplateSpec, settings: &PodSettings) {
-    if settings.has(Feature::Keepalives) {
-        let sysctl = |(name, value): (&str, u8)| Sysctl {
-            name: format!("net.ipv4.tcp_keepalive_{name}"),
-            value: value.to_string(),
-        };
-        let context = template.spec.get_or_insert_default().security_context.get_or_insert_default();
-        let (time, interval) = if settings.has(Feature::QuickKeepalives) { (2, 1) } else { (10, 5) };
-        context.sysctls = Some([("time", time), ("intvl", interval), ("probes", 4)].map(sysctl).into());
-    }
+pub fn add_keepalives(template: &mut PodTemplateSpec) {
+    let sysctl = |(name, value): (&str, u8)| Sysctl {
+        name: format!("net.ipv4.tcp_keepalive_{name}"),
+        value: value.to_string(),
+    };
+    let context = template.spec.get_or_insert_default().security_context.get_or_insert_default();
+    context.sysctls = Some([("time", 2), ("intvl", 1), ("probes", 4)].map(sysctl).into());
 }
 
 /// The label that tells nodes apart.
@@ -105,14 +99,12 @@ impl Pod<'_> {
         let mut custom = self.settings.object_labels.clone();
         custom.extend(self.custom_labels.clone());
         let mut labels = self.labels.pod(&custom);
-        if self.settings.has(Feature::NoMesh) {
-            // A proxy takes the port of the admin server, and keeps Jobs from completing. The user's values win.
-            for (key, value) in NO_ISTIO {
-                labels.entry(key.to_owned()).or_insert_with(|| value.to_owned());
-            }
-            annotations.entry(NO_LINKERD.0.to_owned()).or_insert_with(|| NO_LINKERD.1.to_owned());
+        // A proxy takes the port of the admin server, and keeps Jobs from completing. The user's values win.
+        for (key, value) in NO_ISTIO {
+            labels.entry(key.to_owned()).or_insert_with(|| value.to_owned());
         }
-        ObjectMeta { labels: Some(labels), annotations: unless_empty(&annotations), ..ObjectMeta::default() }
+        annotations.entry(NO_LINKERD.0.to_owned()).or_insert_with(|| NO_LINKERD.1.to_owned());
+        ObjectMeta { labels: Some(labels), annotations: Some(annotations), ..ObjectMeta::default() }
     }
 
     fn spec(self) -> PodSpec {

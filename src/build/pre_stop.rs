@@ -2,9 +2,9 @@
 
 use k8s_openapi::api::core::v1::{ExecAction, Lifecycle, LifecycleHandler, SleepAction};
 
-const CONNECTED: &str = include_str!("../pod/frozen/connected.sh");
-const DRAIN: &str = include_str!("../pod/frozen/drain.sh");
-const AWAIT_HANDOVER: &str = include_str!("../pod/frozen/await_handover.sh");
+const CONNECTED: &str = include_str!("../pod/template/connected.sh");
+const DRAIN: &str = include_str!("../pod/template/drain.sh");
+const AWAIT_HANDOVER: &str = include_str!("../pod/template/await_handover.sh");
 
 /// Seconds for which a terminating gateway still accepts connections, until its address is removed from the Service.
 const DEREGISTRATION_SECONDS: i64 = 5;

@@ -2,7 +2,6 @@
 
 use k8s_openapi::api::core::v1::{EnvVar, Volume, VolumeMount};
 use multigres_crds::labels::Labels;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
     AccessMode, CredentialsKeys, MultiShard, MultiShardSpec, RestoreClaim, RestoreRepository, S3Backup,
     SecretKeyReference, StringMap,
@@ -109,9 +108,9 @@ impl Repository {
         Self::Volume { claim: name, path, beside, key: encryption_key_secret_ref.map(|key| *key) }
     }
 
-    /// Settings of pgBackRest in a pod of this shard.
-    pub(super) fn settings(&self, shard: &MultiShardSpec) -> Vec<EnvVar> {
-        [self.place(shard), self.cipher()].concat()
+    /// Settings of pgBackRest.
+    pub(super) fn settings(&self) -> Vec<EnvVar> {
+        [self.place(), self.cipher()].concat()
     }
 
     fn cipher(&self) -> Vec<EnvVar> {
@@ -129,7 +128,7 @@ impl Repository {
     }
 
     /// These settings address a bucket as Multigres v0.1.0 does.
-    fn place(&self, shard: &MultiShardSpec) -> Vec<EnvVar> {
+    fn place(&self) -> Vec<EnvVar> {
         let (s3, prefix) = match self {
             Self::Volume { path, .. } => {
                 let path = path.as_deref().unwrap_or_default().trim_matches('/');
@@ -152,7 +151,7 @@ impl Repository {
         settings.push(option("S3_ENDPOINT", &endpoint(s3)));
         if s3.endpoint.is_some() {
             settings.push(option("S3_URI_STYLE", "path"));
-            settings.extend(tls_settings(s3, shard));
+            settings.extend(tls_settings(s3));
         }
         settings.extend(s3_credentials(s3));
         settings
@@ -165,7 +164,7 @@ impl Repository {
         let settings = match self {
             Self::Volume { .. } => Vec::new(),
             Self::Server { host, .. } => pgbackrest::client_settings(host, port),
-            Self::Bucket { s3, .. } => [s3_credentials(s3), verification(s3, shard)].concat(),
+            Self::Bucket { s3, .. } => [s3_credentials(s3), verification(s3)].concat(),
         };
         settings.into_iter().chain(name).chain(self.cipher()).collect()
     }
@@ -198,14 +197,13 @@ pub(super) fn endpoint(s3: &S3Backup) -> String {
 }
 
 /// Settings that override the file of a pooler, which accepts any certificate from an endpoint.
-fn verification(s3: &S3Backup, shard: &MultiShardSpec) -> Vec<EnvVar> {
-    let applies = s3.endpoint.is_some() && shard.pods.has(Feature::VerifiedBuckets);
-    if applies { tls_settings(s3, shard) } else { Vec::new() }
+fn verification(s3: &S3Backup) -> Vec<EnvVar> {
+    if s3.endpoint.is_some() { tls_settings(s3) } else { Vec::new() }
 }
 
 /// The volume with the authority of the bucket and its mount, if the instances of a shard need one.
 pub(super) fn authority(shard: &MultiShardSpec) -> Option<(Volume, VolumeMount)> {
-    let s3 = shard.backup.s3.as_ref().filter(|_| shard.pods.has(Feature::VerifiedBuckets))?;
+    let s3 = shard.backup.s3.as_ref()?;
     let certificate = volume::secret_keys(CA, ca_secret(s3)?.to_owned(), &[CA_FILE.to_owned()]);
     Some((certificate, volume::mount_read_only(CA, CA_PATH)))
 }
@@ -216,13 +214,11 @@ fn ca_secret(s3: &S3Backup) -> Option<&str> {
     s3.ca_secret_ref.as_ref().filter(|_| is_used).map(|secret| secret.name.as_str())
 }
 
-/// How a pod of this shard verifies an endpoint. Older revisions do so only with an authority.
-fn tls_settings(s3: &S3Backup, shard: &MultiShardSpec) -> Vec<EnvVar> {
+/// How a pod verifies an endpoint.
+fn tls_settings(s3: &S3Backup) -> Vec<EnvVar> {
     let file = ca_secret(s3).map(|_| option("STORAGE_CA_FILE", &format!("{CA_PATH}/{CA_FILE}")));
-    if shard.pods.has(Feature::VerifiedBuckets) && s3.insecure_skip_verify != Some(true) {
-        return file.into_iter().chain([option("STORAGE_VERIFY_TLS", "y")]).collect();
-    }
-    vec![file.unwrap_or_else(|| option("STORAGE_VERIFY_TLS", "n"))]
+    let verifies = if s3.insecure_skip_verify == Some(true) { "n" } else { "y" };
+    file.into_iter().chain([option("STORAGE_VERIFY_TLS", verifies)]).collect()
 }
 
 fn option(name: &str, value: &str) -> EnvVar {

@@ -125,8 +125,7 @@ pub fn recovery(shard: &MultiShard, environment: &Environment) -> Vec<Manifest> 
 fn adopting(mut data: Container, work: &Work<'_>, database: &str, from: Option<&RestoreFrom>) -> Container {
     let spec = &work.shard.spec;
     // Without the shard's parameters, because a Job cannot be changed. The operator adds them later.
-    let mut settings = vec![settings_of_superuser(&StringMap::new())];
-    settings.extend(pooler_role::statements(spec));
+    let settings = [settings_of_superuser(&StringMap::new()), pooler_role::statements()];
     data.env.get_or_insert_default().extend([
         env("SOURCE_DATABASE", &literal(database)),
         env("DATABASE", &spec.database),
@@ -254,12 +253,12 @@ fn container(
     let mut mounts = vec![volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH)];
     mounts.extend(repository.volume(volume).map(|(_, mount)| mount));
     let settings = [recovery::restore_command(CONFIGURATION_PATH)].into_iter();
-    let settings = settings.chain(recovery::wal_processes(&work.shard.spec.pods, work.pool));
+    let settings = settings.chain(recovery::wal_processes(work.pool));
     let memory = work.pool.postgres.resources.requests.get("memory").and_then(Quantity::bytes);
     let settings = settings.chain(memory.map(|bytes| env("MEMORY_BYTES", &bytes.to_string())));
     Container {
         args: Some([part.to_owned()].into_iter().chain(options).collect()),
-        env: Some(settings.chain(repository.settings(&work.shard.spec)).collect()),
+        env: Some(settings.chain(repository.settings()).collect()),
         ..work.container(part, &["sh", "-c", SCRIPT, "restore"], mounts)
     }
 }

@@ -16,7 +16,6 @@ mod traps;
 
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{Container, PodSpec, PodTemplateSpec};
-use multigres_crds::revision;
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -157,39 +156,6 @@ fn golden_every_option() {
     }
 }
 
-/// For later revisions of the same sample, the files contain only the differences from the previous one.
-#[test]
-fn golden_revisions() {
-    let of_revision = |revision| {
-        let mut cluster = sample();
-        cluster.spec.workload_revision = revision;
-        rendered(&cluster)
-    };
-    let mut previous = rendered(&sample());
-    for revision in [None, Some(revision::FIRST)] {
-        assert_eq!(yaml(&of_revision(revision)), yaml(&previous), "{revision:?}");
-    }
-    for revision in revision::FIRST + 1..=revision::NEWEST {
-        let next = of_revision(Some(revision));
-        for before in previous.iter().filter(|before| before.pod_template().is_some()) {
-            let after = next.iter().find(|after| after.key() == before.key()).unwrap();
-            let changes = template_changes(before, after);
-            if !changes.is_empty() {
-                insta::assert_snapshot!(format!("revision-{revision}-{}", before.name), changes);
-            }
-        }
-        for child in next.iter().filter(|manifest| manifest.resource.group == multigres_crds::GROUP) {
-            assert_eq!(child.body["spec"]["pods"]["workloadRevision"], revision, "{}", child.name);
-        }
-        previous = next;
-    }
-}
-
-/// The lines of a pod template that a revision changes.
-fn template_changes(before: &Manifest, after: &Manifest) -> String {
-    changed_lines(before.pod_template().unwrap(), after.pod_template().unwrap())
-}
-
 /// The lines that only one of two documents has.
 fn changed_lines(before: &Value, after: &Value) -> String {
     let lines = |value: &Value| {
@@ -250,11 +216,8 @@ fn new_volumes_and_drills_get_the_size_that_was_reached() {
 
 #[test]
 fn huge_pages_are_off_unless_requested() {
-    for (revision, limit, expected) in
-        [(7, "memory", None), (8, "memory", Some("'off'")), (8, "hugepages-2Mi", Some("'try'"))]
-    {
+    for (limit, expected) in [("memory", Some("'off'")), ("hugepages-2Mi", Some("'try'"))] {
         let mut shard = multigres_crds::resolve::shards(&sample()).next().unwrap().spec;
-        shard.pods.workload_revision = Some(revision);
         for pool in &mut shard.pools {
             pool.postgres.resources =
                 serde_json::from_value(serde_json::json!({"limits": {limit: "1Gi"}})).unwrap();

@@ -8,7 +8,6 @@ use multigres_crds::defaults::{ETCD_CLIENT_PORT, ETCD_PEER_PORT};
 use multigres_crds::labels::{INTERNAL_TLS, Labels};
 use multigres_crds::names;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::revision::Addition;
 use multigres_crds::v1alpha1::{ReadSecret, TopoServer, TopoServerSpec};
 use multigres_planner::etcd::{Bootstrap, INITIAL_CLUSTER, INITIAL_CLUSTER_STATE, Peer};
 
@@ -80,10 +79,7 @@ impl<'a> EtcdBuilder<'a> {
         let metadata = self.metadata(self.name());
         manifests
             .splice(0..0, network_policy::policy(metadata, &self.labels, cluster, &self.spec.pods, self.env));
-        if self.spec.replaces_members() {
-            manifests
-                .push(Manifest::new(&self.settings(&Bootstrap::forming(&self.peers(self.spec.replicas)))));
-        }
+        manifests.push(Manifest::new(&self.settings(&Bootstrap::forming(&self.peers(self.spec.replicas)))));
         manifests.push(Manifest::new(&self.stateful_set()));
         manifests
     }
@@ -149,11 +145,12 @@ impl<'a> EtcdBuilder<'a> {
     fn container(&self) -> Container {
         let args = self.args();
         // A topology is far too small to keep a core busy. Further threads would only wake each other.
-        let threads =
-            Addition::CALM_ETCD.is_in(self.spec.pods.workload_revision).then(|| env("GOMAXPROCS", "1"));
+        let threads = env("GOMAXPROCS", "1");
         let container = with_read_only_root(Container {
             command: Some(vec!["etcd".to_owned()]),
-            env: Some(variables(&args).into_iter().chain(self.settings_variables()).chain(threads).collect()),
+            env: Some(
+                variables(&args).into_iter().chain(self.settings_variables()).chain([threads]).collect(),
+            ),
             args: Some(args),
             ports: Some(vec![
                 port("client", ETCD_CLIENT_PORT),
@@ -164,26 +161,20 @@ impl<'a> EtcdBuilder<'a> {
             liveness_probe: Some(with_liveness_interval(http_get("/livez", ETCD_METRICS))),
             volume_mounts: Some(vec![volume::mount(DATA, DATA_PATH)]),
             // The last log lines of an etcd that has exited show if it found its data.
-            termination_message_policy: self
-                .spec
-                .replaces_members()
-                .then(|| "FallbackToLogsOnError".to_owned()),
+            termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
             ..container("etcd", &self.spec.image, &self.spec.resources)
         });
         internal_tls::etcd(container, &self.spec.pods, &self.host("$(POD_NAME)"))
     }
 
     /// Environment variables from the ConfigMap, which are read at each start of the container.
-    fn settings_variables(&self) -> Vec<EnvVar> {
-        if !self.spec.replaces_members() {
-            return Vec::new();
-        }
+    fn settings_variables(&self) -> [EnvVar; 3] {
         let config_map = self.names.settings();
-        [INITIAL_CLUSTER, INITIAL_CLUSTER_STATE, QUOTA].map(|key| config_env(key, &config_map)).into()
+        [INITIAL_CLUSTER, INITIAL_CLUSTER_STATE, QUOTA].map(|key| config_env(key, &config_map))
     }
 
     fn args(&self) -> Vec<String> {
-        let mut args = vec![
+        vec![
             "--name=$(POD_NAME)".to_owned(),
             // A subdirectory, because the root of a volume may contain `lost+found`.
             format!("--data-dir={DATA_PATH}/data"),
@@ -191,30 +182,15 @@ impl<'a> EtcdBuilder<'a> {
             format!("--advertise-client-urls={}", self.url("$(POD_NAME)", ETCD_CLIENT_PORT)),
             format!("--listen-peer-urls={}://0.0.0.0:{ETCD_PEER_PORT}", self.scheme()),
             format!("--initial-advertise-peer-urls={}", self.url("$(POD_NAME)", ETCD_PEER_PORT)),
-        ];
-        let token = format!("--initial-cluster-token={}.{}", self.name(), self.namespace);
-        if self.spec.replaces_members() {
-            args.push(token);
-        } else {
-            let members =
-                self.peers(self.spec.replicas).into_iter().map(|peer| format!("{}={}", peer.name, peer.url));
-            args.extend([
-                format!("--initial-cluster={}", members.collect::<Vec<_>>().join(",")),
-                token,
-                "--initial-cluster-state=new".to_owned(),
-            ]);
-        }
-        args.extend([
+            format!("--initial-cluster-token={}.{}", self.name(), self.namespace),
             format!("--listen-metrics-urls=http://0.0.0.0:{ETCD_METRICS}"),
             // Old revisions are never read, and without compaction the database would grow to its quota.
             "--auto-compaction-mode=periodic".to_owned(),
             "--auto-compaction-retention=1h".to_owned(),
-        ]);
-        if Addition::CALM_ETCD.is_in(self.spec.pods.workload_revision) {
             // Heartbeats between the members are most of the work of an idle etcd. It needs five in an election timeout.
-            args.extend(["--heartbeat-interval=300", "--election-timeout=1500"].map(str::to_owned));
-        }
-        args
+            "--heartbeat-interval=300".to_owned(),
+            "--election-timeout=1500".to_owned(),
+        ]
     }
 
     /// Maximum size of the database in bytes: half of the volume. The rest is for the WAL, and for a copy of the

@@ -30,7 +30,7 @@ pub fn changed(
         let names: BTreeSet<&String> = old.parameters.keys().chain(new.parameters.keys()).collect();
         let mut names: Vec<_> =
             names.into_iter().filter(|it| old.parameters.get(*it) != new.parameters.get(*it)).collect();
-        let restarts_for = |parameter: &String| !can_reload || needs_restart(new, parameter);
+        let restarts_for = |parameter: &String| !can_reload || needs_restart(parameter);
         let is_written = |parameter: &String| {
             clusters.iter().any(|MultigresCluster { spec, .. }| {
                 spec.database(&new.database)

@@ -1,6 +1,5 @@
 //! The order of the times, including those in scripts and pod templates.
 
-use multigres_crds::revision::{NEWEST, REVISION_8};
 use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_planner::times::*;
 
@@ -18,15 +17,10 @@ fn after(text: &str, words: &str) -> Duration {
     Duration::from_secs(rest.split(|c: char| !c.is_ascii_digit()).next().unwrap().parse().expect(words))
 }
 
-/// The same in the newest pod template of a program, as JSON.
+/// The same in the pod template of a program, as JSON.
 fn in_pod(program: &str, words: &str) -> Duration {
-    in_revision(NEWEST, program, words)
-}
-
-fn in_revision(revision: i32, program: &str, words: &str) -> Duration {
-    let mut cluster: MultigresCluster =
+    let cluster: MultigresCluster =
         serde_saphyr::from_str(include_str!("../../tests/samples/proposal-cluster.yaml")).unwrap();
-    cluster.spec.workload_revision = Some(revision);
     let manifests = render(&cluster, &Environment::default());
     let mut templates = manifests.iter().filter_map(Manifest::pod_template).map(ToString::to_string);
     after(&templates.find(|template| template.contains(&format!("/bin/{program}"))).expect(program), words)
@@ -42,9 +36,9 @@ fn the_times_of_a_shard_are_in_order() {
     let turn = in_pod("multiorch", "--leader-failover-grace-period-base=");
     ascending("the operator elects first", &[RESTART, OVERDUE, turn]);
     ascending("no election interrupts held statements", &[in_pod("multigateway", "--buffer-window="), turn]);
-    let verify = |revision| in_revision(revision, "multiorch", "--verify-replication-timeout=");
-    ascending("no recruited standby is rewound", &[RIVAL, verify(REVISION_8)]);
-    ascending("a repair ends before it stops an instance", &[ORCHESTRATOR_REPAIRS, verify(NEWEST)]);
+    let verify = in_pod("multiorch", "--verify-replication-timeout=");
+    ascending("no recruited standby is rewound", &[RIVAL, verify]);
+    ascending("a repair ends before it stops an instance", &[ORCHESTRATOR_REPAIRS, verify]);
     ascending("a promotion can end", &[POOLER_WAITS, PROMOTION, PROMOTION_TIMEOUT]);
     ascending("milder remedies come first", &[ABANDONED_AFTER, REPLACE_AFTER, DIVERGED_AFTER]);
     ascending("a rewound instance gets its WAL", &[SWITCH_INTERVAL, POOLER_WAITS]);

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Archives and restores the same WAL of a bulk load with the settings of revisions 7 and 8, in turns. It needs PostgreSQL,
+# Archives and restores the same WAL of a bulk load with one process and with several, in turns. It needs PostgreSQL,
 # pgBackRest and the programs of bucket.py on the path, and a user other than root.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
@@ -97,15 +97,15 @@ echo "$(postgres -V), $(pgbackrest version), $(nproc) cores, WAL up to $last"
 restore -o "-c 'restore_command=cp $root/loaded/pg_wal/%f %p'"
 echo "local files: restored in $restored s"
 for ((turn = 0; turn < TURNS; turn++)); do
-    for revision in 7 8; do
+    for mode in serial parallel; do
         export WAL_PROCESSES=
-        ((revision == 7)) || WAL_PROCESSES=$PROCESSES
+        [[ $mode == serial ]] || WAL_PROCESSES=$PROCESSES
         archive
         restore
         fetched=$(fetch)
-        echo "revision $revision: archived in $archived s, fetched in $fetched s, restored in $restored s" | tee -a results
+        echo "mode $mode: archived in $archived s, fetched in $fetched s, restored in $restored s" | tee -a results
     done
 done
-awk 'function ratio(column) { return sum["7:", column] / sum["8:", column] }
+awk 'function ratio(column) { return sum["serial:", column] / sum["parallel:", column] }
     { for (column = 5; column <= NF; column += 4) sum[$2, column] += $column }
     END { printf "archived %.1f, fetched %.1f and restored %.1f times as fast\n", ratio(5), ratio(9), ratio(13) }' results

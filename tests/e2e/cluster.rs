@@ -27,7 +27,7 @@ pub const INTERVAL: Duration = Duration::from_millis(250);
 /// Interval at which a wait reads the objects again while the watch sees no change.
 const UNCHANGED: Duration = Duration::from_secs(1);
 pub const POSTGRES: u16 = 5432;
-/// PostgreSQL's log file, as a word for a shell. Before revision 6, it is in the data directory.
+/// PostgreSQL's log file, as a word for a shell. In pods of the first releases, it is in the data directory.
 pub const POSTGRES_LOG: &str = "$(ls /data/postgresql.log 2>/dev/null || echo /data/pg_data/postgresql.log)";
 
 /// Runs a client program with the password that is mounted in the pods of the database.

@@ -1,6 +1,7 @@
 //! The chart is installed, upgraded, rolled back and removed with Helm on a control plane.
 
 use std::path::Path;
+use std::process::Command;
 
 use multigres_crds::kind::Kind;
 use serde_json::json;
@@ -104,17 +105,23 @@ async fn the_definitions_of_the_go_operator_are_not_replaced() {
     assert_eq!(definitions(&control_plane).await, 1);
 }
 
-/// The chart in `tests/revisions/chart` has its CRDs in Helm's directory `crds/`, so Helm does not own them.
+/// The chart of the first release has its CRDs in Helm's directory `crds/`, so Helm does not own them.
 #[tokio::test]
 async fn upgrading_an_earlier_chart_keeps_the_clusters() {
-    const EARLIER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/revisions/chart");
+    const EXPORT: &str = r#"set -o pipefail; git archive 2c2692a:charts/multigres-operator | tar -x -C "$0""#;
+    let directory = tempfile::tempdir().unwrap();
+    let earlier = directory.path().to_str().unwrap();
+    let mut export = Command::new("bash");
+    let exported =
+        export.args(["-c", EXPORT, earlier]).current_dir(env!("CARGO_MANIFEST_DIR")).output().unwrap();
+    assert!(exported.status.success(), "this test needs the history of the repository: {exported:?}");
     let (control_plane, helm) = start().await;
     let kubectl = control_plane.kubectl();
     // No operator runs, so reviews would fail.
     kubectl.must(["create", "namespace", "multigres"]).await.unwrap();
     kubectl.must(["label", "namespace", "multigres", "multigres.com/admission=disabled"]).await.unwrap();
     let release = ["--namespace", NAMESPACE];
-    let install = ["install", "multigres-operator", EARLIER, "--create-namespace"];
+    let install = ["install", "multigres-operator", earlier, "--create-namespace"];
     helm.must([&install[..], &release].concat()).await.unwrap();
     kubectl.must_with_stdin(["apply", "-f", "-"], PROPOSAL).await.unwrap();
     let spec = ["get", "multigresclusters", "--all-namespaces", "-o", "jsonpath={.items[*].spec}"];

@@ -198,19 +198,6 @@ async fn edits_of_pod_monitors_are_reverted() {
     eventually("the PodMonitor is gone", gone).await.unwrap();
 }
 
-#[tokio::test]
-async fn objects_of_a_higher_revision_are_removed_after_a_downgrade() {
-    let namespace = small("drift-revision").await;
-    let settings = async || {
-        namespace.must(&["get", "configmap", "small-etcd-settings", "--ignore-not-found", "-o", "name"]).await
-    };
-    assert_eq!(settings().await.trim_end(), "configmap/small-etcd-settings");
-    let lower = r#"{"spec":{"workloadRevision":1}}"#;
-    namespace.must(&["patch", "multigrescluster", "small", "--type", "merge", "-p", lower]).await;
-    let gone = || async { settings().await.is_empty().then_some(()) };
-    eventually("the settings of etcd are gone", gone).await.unwrap();
-}
-
 /// An edited Secret does not prevent the repair of other objects of its shard.
 #[tokio::test]
 async fn edits_of_connection_secrets_are_reverted() {

@@ -1,5 +1,5 @@
 //! Secrets that pods read only when they start. If the content of such a Secret changes, the operator replaces the
-//! pods. From revision 6, instances reload the keys of their bucket.
+//! pods. Instances reload the keys of their bucket.
 
 use serde_json::{Value, json};
 use testbed::Options;
@@ -24,20 +24,9 @@ async fn write_secrets(namespace: &Namespace<'_>, access_key: &str) {
     }
 }
 
+/// The operator compares the content with a digest in the status, so it also notices changes from before its start.
 #[tokio::test]
 async fn secrets_changed_while_the_operator_was_down_are_noticed() {
-    Box::pin(change_secrets(5, "instances are replaced")).await;
-}
-
-#[tokio::test]
-async fn changed_keys_of_a_bucket_replace_no_instance_from_revision_6() {
-    let sets = Box::pin(change_secrets(6, "instances use the new credentials without a restart")).await;
-    assert!(sets.contains("bucket-keys") && !sets.contains("multigres.com/bucket-credentials"), "{sets}");
-}
-
-/// Changes both Secrets, waits for the Event with this effect, and returns the StatefulSets. The operator compares the
-/// content with a digest in the status, so it also notices changes from before its start.
-async fn change_secrets(revision: i32, effect: &str) -> String {
     let installation = Installation::start(Options { fake_nodes: 1, ..Options::default() }).await.unwrap();
     let namespace = installation.namespace("renewal").await;
     write_secrets(&namespace, "first").await;
@@ -46,7 +35,7 @@ async fn change_secrets(revision: i32, effect: &str) -> String {
     let cluster =
         SMALL.replace(gateway, &format!("{gateway}          tls: {{secretRef: {{name: gateway}}}}\n"));
     let bucket = "{bucket: backups, region: eu-central-1, credentialsSecretRef: {name: bucket}}";
-    let cluster = format!("{cluster}  workloadRevision: {revision}\n  backup: {{s3: {bucket}}}\n");
+    let cluster = format!("{cluster}  backup: {{s3: {bucket}}}\n");
     namespace.apply(&cluster).await.unwrap();
     let is_read = |secret: &Value| secret["digest"].is_string() && secret["renewed"].is_null();
     let certificate = |cell: &Value| is_read(&cell["status"]["certificate"]);
@@ -65,8 +54,9 @@ async fn change_secrets(revision: i32, effect: &str) -> String {
     let is_noticed = |shard: &Value| shard["status"]["bucketCredentials"]["renewed"].is_string();
     namespace.until("multishard", SHARD, "the new credentials were read", is_noticed).await;
     let events = ["get", "events", "--field-selector", "reason=CredentialsChanged"];
-    let note = format!("Secret bucket was changed: {effect}");
-    let is_published = || async { namespace.must(&events).await.contains(&note).then_some(()) };
+    let note = "Secret bucket was changed: instances use the new credentials without a restart";
+    let is_published = || async { namespace.must(&events).await.contains(note).then_some(()) };
     eventually("an Event names the Secret", is_published).await.unwrap();
-    namespace.must(&["get", "statefulsets", "-o", "json"]).await
+    let sets = namespace.must(&["get", "statefulsets", "-o", "json"]).await;
+    assert!(sets.contains("bucket-keys"), "{sets}");
 }

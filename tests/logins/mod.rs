@@ -134,7 +134,7 @@ fn shard(owners_act_as: &str, mut fields: Value) -> MultiShard {
     fields["pools"] = json!([{"cell": "a", "primary": {"replicas": 3}}]);
     let databases = json!({"connection": "Direct", "ownersActAs": owners_act_as, "templates": [{"name": MAIN, "spec": fields}]});
     let spec = json!({
-        "workloadRevision": 8, "globalTopoServer": {"rootPath": "/m"}, "cells": {"templates": [{"name": "a", "spec": {}}]},
+        "globalTopoServer": {"rootPath": "/m"}, "cells": {"templates": [{"name": "a", "spec": {}}]},
         "databases": databases,
     });
     resolve::shards(&from_value(json!({"metadata": {"name": "c", "namespace": "n"}, "spec": spec})).unwrap())

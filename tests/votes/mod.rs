@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::time::{Duration, Instant, SystemTime};
 
+use multigres_crds::resolve;
 use multigres_crds::v1alpha1::MultigresCluster;
-use multigres_crds::{resolve, revision};
 use multigres_planner::logins::{POOLER, STILL_REPLAYING, pooler_role, protection};
 use tokio::time::sleep;
 use tokio_postgres::error::SqlState;
@@ -54,9 +54,8 @@ async fn answers(server: &Server, query: &str) -> BTreeSet<String> {
 
 /// Gives a shard that has had an election its role and its functions.
 async fn protect(client: &Client) {
-    let mut cluster: MultigresCluster =
+    let cluster: MultigresCluster =
         serde_saphyr::from_str(include_str!("../samples/proposal-cluster.yaml")).unwrap();
-    cluster.spec.workload_revision = Some(revision::NEWEST);
     let shard = resolve::shards(&cluster).next().unwrap();
     let elected = "alter role postgres password 'word'; create schema multigres;
         create table multigres.current_rule as select 1 as coordinator_term;

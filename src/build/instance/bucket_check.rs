@@ -5,10 +5,7 @@
 //! shard only until the shard has data, and while its backups move. So no pod template changes when the check ends.
 
 use k8s_openapi::api::core::v1::Container;
-use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{
-    MultiShardSpec, MultiShardStatus, RECOVERED, S3Backup, ShardPool, Truth, condition,
-};
+use multigres_crds::v1alpha1::{MultiShardSpec, MultiShardStatus, RECOVERED, ShardPool, Truth, condition};
 use multigres_planner::shell;
 
 use super::own_image;
@@ -28,11 +25,6 @@ const SCRIPT: &str = concat!(
     include_str!("../../pod/live/check_bucket.sh")
 );
 
-/// The bucket of a shard whose pods have the init container.
-fn bucket(shard: &MultiShardSpec) -> Option<&S3Backup> {
-    shard.backup.s3.as_ref().filter(|_| shard.pods.has(Feature::BucketCheck))
-}
-
 /// True if the poolers of a shard are to create its data.
 pub fn is_new(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> bool {
     let is_recovered = |status: &MultiShardStatus| {
@@ -44,7 +36,7 @@ pub fn is_new(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> bool
 
 /// The script and its key, while a shard is new or its backups move. The Job of a restore checks the bucket itself.
 pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option<(&'static str, String)> {
-    let (s3, is_new) = (bucket(shard)?, is_new(shard, status));
+    let (s3, is_new) = (shard.backup.s3.as_ref()?, is_new(shard, status));
     let place = shard.former_repository(status).map(|_| {
         let (endpoint, prefix) = (repository::endpoint(s3), shard.backup_prefix(s3));
         format!("{endpoint} {} {}/{prefix}/multigres", s3.region, s3.bucket)
@@ -55,11 +47,7 @@ pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option
 
 /// The init container that runs the script, if it exists.
 pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool) -> Option<Container> {
-    let mut s3 = bucket(shard)?.clone();
-    // The check verifies the certificate of an endpoint only if poolers do.
-    if !shard.pods.has(Feature::VerifiedBuckets) {
-        s3.ca_secret_ref = None;
-    }
+    let s3 = shard.backup.s3.clone()?;
     let mut mounts =
         vec![volume::mount(DATA, POOLER_DIR), volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH)];
     mounts.extend(repository::authority(shard).map(|(_, mount)| mount));
@@ -67,7 +55,7 @@ pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool) -> Option<Contai
     let script = format!("{CONFIGURATION_PATH}/{FILE}");
     let check = Container {
         command: Some(vec!["sh".to_owned(), "-c".to_owned(), format!("[ ! -e {script} ] || sh {script}")]),
-        env: Some(repository.settings(shard)),
+        env: Some(repository.settings()),
         volume_mounts: Some(mounts),
         ..container(NAME, &pool.postgres.image, &pool.postgres.resources)
     };
@@ -171,7 +159,6 @@ mod tests {
     fn only_new_shards_with_a_bucket_have_the_script() {
         let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
         let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
-        shard.pods.workload_revision = Some(Feature::BucketCheck.since());
         assert_eq!(file(&shard, None), None);
         shard.backup = from_value(json!({"s3": {"bucket": "b", "region": "r"}})).unwrap();
         for (initialized, expected) in [(Truth::Unknown, true), (Truth::False, true), (Truth::True, false)] {

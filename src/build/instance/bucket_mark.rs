@@ -3,7 +3,6 @@
 //! A new shard runs it before it writes anything, in the check of its bucket or in the Job of its restore. Afterwards,
 //! the primary runs it from time to time.
 
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::shell;
 
@@ -30,10 +29,8 @@ pub fn add_script(shard: &MultiShard, owner: &Owner, manifests: &mut [Manifest])
     if shard.spec.backup.s3.is_none() {
         return;
     }
-    if shard.spec.pods.has(Feature::Disasters) {
-        let script = format!("OWNER={owner}\nexport PGBACKREST_CONFIG={SETTINGS}\n{MARKS}{HAND_OVER}");
-        set_script(shard, manifests, HAND_OVER_FILE, script);
-    }
+    let script = format!("OWNER={owner}\nexport PGBACKREST_CONFIG={SETTINGS}\n{MARKS}{HAND_OVER}");
+    set_script(shard, manifests, HAND_OVER_FILE, script);
     if !shard.is_initialized() {
         set_script(shard, manifests, FILE, for_new_shard(owner, shard.spec.backup.take_over_from.as_deref()));
     } else if shard.spec.former_repository(shard.status.as_ref()).is_some() {

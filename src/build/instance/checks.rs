@@ -1,39 +1,16 @@
 //! Makes the checks of an idle PostgreSQL cheaper. Each answer still comes from a new connection.
 //!
-//! The shell scripts run PostgreSQL's own programs if the image has no Perl, or the ConfigMap is of an older revision.
-
-use k8s_openapi::api::core::v1::Probe;
-
-use crate::build::container::with_script_before;
+//! The shell scripts run PostgreSQL's own programs if the image has no Perl. Only pods of an earlier release call the
+//! tasks `watch` and `rest`, until their rollout replaces them.
 
 /// Name and content of the script in the ConfigMap of a shard.
 pub const FILE: (&str, &str) = ("checks.pl", include_str!("../../pod/live/checks.pl"));
-/// Lines before the watchdog, with which it uses the script.
-pub const PRELUDE: &str = include_str!("../../pod/frozen/checks/prelude.sh");
-
-/// Lets the watchdog's command wait until the instance is not ready, or a file in its arguments changes.
-pub fn resting(probe: Probe) -> Probe {
-    with_script_before(probe, "rest", include_str!("../../pod/frozen/checks/rest.sh"), &[])
-}
 
 #[cfg(test)]
 mod tests {
     use std::process::Command;
 
     use super::*;
-
-    #[test]
-    fn a_failed_check_ends_the_rest_even_if_the_socket_cannot_be_hidden() {
-        let directory = tempfile::tempdir().unwrap();
-        let script = r#"print "$ARGV[0]:", -e ($ARGV[1] || 'watched') ? 'rests ' : 'wakes '; exit 2"#;
-        std::fs::write(directory.path().join(FILE.0), script).unwrap();
-        let run =
-            [PRELUDE, "socket=.; pg_isready && exit\n", include_str!("../../pod/frozen/checks/rest.sh")]
-                .concat();
-        let run = run.replace("/dev/shm/", "").replace("/etc/pgctld/", "");
-        let output = Command::new("sh").args(["-c", &run]).current_dir(&directory).output().unwrap();
-        assert_eq!(String::from_utf8_lossy(&output.stdout), "watch:rests rest:wakes ");
-    }
 
     #[test]
     fn the_watchdog_rests_until_it_has_a_reason_or_a_minute_has_passed() {

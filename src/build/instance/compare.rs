@@ -2,7 +2,6 @@
 
 use kube::ResourceExt;
 use multigres_crds::names;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
 use multigres_planner::logins::IS_NEW_COPY;
 use multigres_planner::shell;
@@ -15,17 +14,13 @@ use crate::build::{Environment, Manifest, restore};
 const FILE: &str = "compare.sh";
 const SCRIPT: &str = include_str!("../../pod/live/compare.sh");
 
-/// The script and its key, if the pods of the shard run it.
-pub fn file(shard: &MultiShardSpec, namespace: &str, env: &Environment) -> Option<(&'static str, String)> {
+/// The script and its key.
+pub fn file(shard: &MultiShardSpec, namespace: &str, env: &Environment) -> (&'static str, String) {
     let voters = shard.voting_pools().flat_map(|pool| {
         let set = shard.names().pool(&pool.name);
         (0..pool.replicas).map(move |ordinal| pooler_host(&names::instance(&set, ordinal), namespace, env))
     });
-    let to_catch_up = match (shard.backup.restores_existing(), shard.pods.has(Feature::Disasters)) {
-        (true, _) => "",
-        (false, true) => "backup.ifExists: Restore",
-        (false, false) => "backup.ifExists: Restore and workloadRevision: 8",
-    };
+    let to_catch_up = if shard.backup.restores_existing() { "" } else { "backup.ifExists: Restore" };
     let variables = [
         ("PEERS", voters.collect::<Vec<_>>().join(" ")),
         ("DATABASE", shard.database.clone()),
@@ -34,7 +29,7 @@ pub fn file(shard: &MultiShardSpec, namespace: &str, env: &Environment) -> Optio
         ("REQUEST", shard.restore_from.as_deref().map_or_default(restore::request)),
     ];
     let lines = variables.map(|(name, value)| format!("{name}={}\n", shell::quote(&value)));
-    shard.pods.has(Feature::FirstCopy).then(|| (FILE, lines.concat() + SCRIPT))
+    (FILE, lines.concat() + SCRIPT)
 }
 
 /// Tells the script how many bytes of WAL the data of these pods has, unless it was rolled back.
@@ -44,9 +39,8 @@ pub fn name_reached(
     env: &Environment,
     manifests: &mut [Manifest],
 ) {
-    if !reached.is_empty()
-        && let Some((name, script)) = file(&shard.spec, &shard.namespace().unwrap_or_default(), env)
-    {
+    if !reached.is_empty() {
+        let (name, script) = file(&shard.spec, &shard.namespace().unwrap_or_default(), env);
         let words: Vec<_> = reached.iter().map(|(pod, bytes)| format!("{pod}={bytes}")).collect();
         set_script(shard, manifests, name, format!("REACHED='{}'\n{script}", words.join(" ")));
     }

@@ -1,19 +1,16 @@
 //! Direct access: clients connect to PostgreSQL itself, which has the certificate of the gateways or one of the operator.
 
-use k8s_openapi::api::core::v1::{Probe, Volume, VolumeMount};
+use k8s_openapi::api::core::v1::{Volume, VolumeMount};
 use multigres_certs::{Peers, Timing};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
 
-use crate::build::container::with_script_before;
 use crate::build::ports::POSTGRES;
 use crate::build::{Environment, volume};
 
 const CERTIFICATE: &str = "tls";
 /// Name of the operator's certificate and of its files. `tls.crt` and `tls.key` of its Secret are the authority.
 const ISSUED: &str = "postgresql";
-/// Makes PostgreSQL load a renewed certificate.
-const RELOAD: &str = include_str!("../../pod/frozen/direct/reload.sh");
 
 /// `host:port` of all instances that can be the primary, separated by commas. None without direct access.
 pub fn hosts(shard: &MultiShard) -> Option<String> {
@@ -61,11 +58,6 @@ pub fn volume(shard: &MultiShardSpec) -> Option<Volume> {
 /// Its mount in the container of PostgreSQL.
 pub fn mount(shard: &MultiShardSpec) -> Option<VolumeMount> {
     certificate_path(shard).map(|path| volume::mount_read_only(CERTIFICATE, path))
-}
-
-/// Extends a probe, so that it also loads a renewed certificate. No pod needs a restart for this.
-pub fn reloading(probe: Probe, path: &str) -> Probe {
-    with_script_before(probe, "reload-tls", RELOAD, &[path, "/data/certificate-version"])
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@
 //! A script on its path removes that repository.
 
 use k8s_openapi::api::core::v1::{Container, Volume};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShardSpec;
 
 use crate::build::container::with_path;
@@ -12,26 +11,16 @@ use crate::build::volume;
 
 const VOLUME: &str = "first-backup";
 const DIRECTORY: &str = "/etc/first-backup";
-/// Key of the script in the ConfigMap.
-const FILE: &str = "first_backup.sh";
-const SCRIPT: &str = include_str!("../../pod/live/first_backup.sh");
+/// Key and text of the script in the ConfigMap.
+pub const FILE: (&str, &str) = ("first_backup.sh", include_str!("../../pod/live/first_backup.sh"));
 
-/// The script and its key.
-pub fn file(shard: &MultiShardSpec) -> Option<(&'static str, String)> {
-    shard.pods.has(Feature::RepeatedFirstBackup).then(|| (FILE, SCRIPT.to_owned()))
-}
-
-/// The volume with the script. After a return to an older revision, the ConfigMap lacks it.
-pub fn volume(shard: &MultiShardSpec) -> Option<Volume> {
-    let script = || volume::optional_program(VOLUME, shard.names().pg_hba(), FILE, "pgbackrest");
-    shard.pods.has(Feature::RepeatedFirstBackup).then(script)
+/// The volume with the script.
+pub fn volume(shard: &MultiShardSpec) -> Volume {
+    volume::optional_program(VOLUME, shard.names().pg_hba(), FILE.0, "pgbackrest")
 }
 
 /// Puts the script on the path of a pooler.
-pub fn with_script(shard: &MultiShardSpec, mut pooler: Container) -> Container {
-    if !shard.pods.has(Feature::RepeatedFirstBackup) {
-        return pooler;
-    }
+pub fn with_script(mut pooler: Container) -> Container {
     pooler.volume_mounts.get_or_insert_default().push(volume::mount_read_only(VOLUME, DIRECTORY));
     with_path(pooler, DIRECTORY)
 }
@@ -51,7 +40,7 @@ mod tests {
     fn run(command: &str, create: &str, list: &str) -> (bool, String) {
         let directory = tempfile::tempdir().unwrap();
         let output = Command::new("sh")
-            .args(["-c", CALL, SCRIPT, PGBACKREST, command])
+            .args(["-c", CALL, FILE.1, PGBACKREST, command])
             .envs([("CREATE", create), ("LIST", list)])
             .current_dir(&directory)
             .output()

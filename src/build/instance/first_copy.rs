@@ -4,7 +4,6 @@
 //! in a shard that has data. The script is in the ConfigMap, so no pod template changes when a shard gets data.
 
 use k8s_openapi::api::core::v1::Container;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, MultiShardStatus, ShardPool, Truth};
 
 use super::parameters::{CONFIGURATION_PATH, set_script};
@@ -26,7 +25,7 @@ const SCRIPT: &str = concat!(
 );
 
 /// The script and its key.
-pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option<(&'static str, String)> {
+pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> (&'static str, String) {
     let advice = if bucket_check::is_new(shard, status) {
         // Empty volumes that are older than the shard keep its Job from looking at the repository.
         if shard.requires_backups() {
@@ -46,34 +45,27 @@ pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> Option
     let others = if status.is_some_and(serves_without_one) { "OTHERS_SERVE=yes\n" } else { "" };
     let last_backup = status.and_then(|status| status.backup.as_ref()?.last_successful.as_ref());
     let backup = if last_backup.is_some() { "HAD_BACKUP=yes\n" } else { "" };
-    shard.pods.has(Feature::FirstCopy).then(|| (FILE, format!("ADVICE='{advice}'\n{others}{backup}{SCRIPT}")))
+    (FILE, format!("ADVICE='{advice}'\n{others}{backup}{SCRIPT}"))
 }
 
 /// Tells the script of a new shard which pods have retained volumes, so that no other pod creates an empty database, and their
 /// data is compared with the archive in any case.
 pub fn name_retained(shard: &MultiShard, pods: &[String], manifests: &mut [Manifest]) {
-    let status = shard.status.as_ref();
-    if !pods.is_empty()
-        && !shard.is_initialized()
-        && let Some((name, script)) = file(&shard.spec, status)
-    {
+    if !pods.is_empty() && !shard.is_initialized() {
+        let (name, script) = file(&shard.spec, shard.status.as_ref());
         set_script(shard, manifests, name, format!("RETAINED='{}'\n{script}", pods.join(" ")));
     }
 }
 
 /// Lets the next pod of an instance replace its data, if no rewind has worked on it.
 pub fn name_replaceable(shard: &MultiShard, pod: &str, manifests: &mut [Manifest]) {
-    if let Some((name, script)) = file(&shard.spec, shard.status.as_ref()) {
-        set_script(shard, manifests, name, format!("REPLACEABLE='{pod}'\n{script}"));
-    }
+    let (name, script) = file(&shard.spec, shard.status.as_ref());
+    set_script(shard, manifests, name, format!("REPLACEABLE='{pod}'\n{script}"));
 }
 
-/// The init container that runs the script. After a return to an older revision, the ConfigMap lacks it.
-pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool, backups: &Repository) -> Option<Container> {
-    if !shard.pods.has(Feature::FirstCopy) {
-        return None;
-    }
-    let mut settings = backups.settings(shard);
+/// The init container that runs the script.
+pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool, backups: &Repository) -> Container {
+    let mut settings = backups.settings();
     settings.push(recovery::with_archive_timeout(recovery::restore_command(CONFIGURATION_PATH)));
     let mut mounts =
         vec![volume::mount(DATA, POOLER_DIR), volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH)];
@@ -91,7 +83,7 @@ pub fn init_container(shard: &MultiShardSpec, pool: &ShardPool, backups: &Reposi
         volume_mounts: Some(mounts),
         ..container(NAME, &pool.postgres.image, &pool.postgres.resources)
     };
-    Some(own_image::with_programs(pool, copy))
+    own_image::with_programs(pool, copy)
 }
 
 #[cfg(test)]
@@ -184,16 +176,14 @@ mod tests {
 
     fn shard() -> MultiShardSpec {
         let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
-        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
-        shard.pods.workload_revision = Some(Feature::FirstCopy.since());
-        shard
+        multigres_crds::resolve::shards(&cluster).next().unwrap().spec
     }
 
     #[test]
     fn partly_rewound_data_is_replaced_only_while_the_others_serve_writes() {
         for (serving, ready, is_replaced) in [("True", 2, true), ("True", 3, false), ("Unknown", 2, false)] {
             let status = json!({"servingWrites": serving, "readyInstances": ready, "desiredInstances": 3});
-            let (_, script) = file(&shard(), Some(&from_value(status).unwrap())).unwrap();
+            let (_, script) = file(&shard(), Some(&from_value(status).unwrap()));
             let files = "pg_data/PG_VERSION pg_data/global/pg_control pg_data.rewind";
             let (volume, output) = run_script(&script, files, LISTED, "", "");
             assert_eq!(output.status.success(), is_replaced, "{serving} {ready}: {output:?}");
@@ -218,8 +208,8 @@ mod tests {
         }
         let shard = shard();
         let status: MultiShardStatus = from_value(json!({"initialized": "True"})).unwrap();
-        assert!(file(&shard, None).unwrap().1.starts_with("ADVICE=''"));
-        assert!(file(&shard, Some(&status)).unwrap().1.starts_with("ADVICE='Make"));
+        assert!(file(&shard, None).1.starts_with("ADVICE=''"));
+        assert!(file(&shard, Some(&status)).1.starts_with("ADVICE='Make"));
     }
 
     #[test]
@@ -227,7 +217,7 @@ mod tests {
         for (choice, begins) in [("Restore", true), ("Require", false)] {
             let mut shard = shard();
             shard.backup.if_exists = from_value(json!(choice)).unwrap();
-            let (_, output) = run_script(&file(&shard, None).unwrap().1, "", "", "", "");
+            let (_, output) = run_script(&file(&shard, None).1, "", "", "", "");
             assert_eq!(output.status.success(), begins, "{choice}: {output:?}");
         }
     }
@@ -236,7 +226,7 @@ mod tests {
     fn no_instance_starts_without_a_backup_once_the_shard_had_one() {
         for (last, begins) in [(None, true), (Some("2026-11-30T02:00:00Z"), false)] {
             let status = json!({"initialized": "True", "backup": {"lastSuccessful": last}});
-            let (_, script) = file(&shard(), Some(&from_value(status).unwrap())).unwrap();
+            let (_, script) = file(&shard(), Some(&from_value(status).unwrap()));
             let (_, output) = run_script(&script, "of-a-new-shard", "", "", "");
             assert_eq!(output.status.success(), begins, "{last:?}: {output:?}");
         }

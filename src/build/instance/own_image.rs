@@ -4,12 +4,10 @@
 //! image has everything else that is needed. If an image cannot be used, one of them fails, and the status of the
 //! shard contains its message.
 
-use k8s_openapi::api::core::v1::{Container, ExecAction, Probe, Volume};
+use k8s_openapi::api::core::v1::{Container, Volume};
 use multigres_crds::resolve::image_name;
-use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{PodSettings, ShardPool};
+use multigres_crds::v1alpha1::ShardPool;
 
-use super::pgbackrest;
 use crate::build::container::container;
 use crate::build::volume;
 
@@ -20,15 +18,11 @@ const INIT_CONTAINERS: [&str; 2] = ["install-pgctld", "check-image"];
 pub const PGCTLD: &str = "/multigres/bin/pgctld";
 /// First words of a command line that runs the rest with the programs of the volume on its path.
 const RUN: [&str; 2] = ["sh", "/multigres/run"];
-/// Command line of pgBackRest's server if it is copied from another image. It then runs with the loader and the
-/// libraries of that image.
-const PGBACKREST_SERVER: &str = "/multigres/lib/ld.so --argv0 /multigres/bin/pgbackrest --library-path /multigres/lib \
-                                 /multigres/lib/pgbackrest server ";
 const VOLUME: &str = "multigres";
 const VOLUME_PATH: &str = "/multigres";
-const INSTALL: &str = include_str!("../../pod/frozen/own_image/install.sh");
-const CHECK: &str = include_str!("../../pod/frozen/own_image/check.sh");
-const HAS_PROGRAMS: &str = include_str!("../../pod/frozen/own_image/has_programs.sh");
+const INSTALL: &str = include_str!("../../pod/template/own_image/install.sh");
+const CHECK: &str = include_str!("../../pod/template/own_image/check.sh");
+const HAS_PROGRAMS: &str = include_str!("../../pod/template/own_image/has_programs.sh");
 
 /// The init containers that prepare the PostgreSQL image of a pool. Empty if that image has pgctld.
 pub fn init_containers(pool: &ShardPool) -> Vec<Container> {
@@ -45,10 +39,10 @@ pub fn init_containers(pool: &ShardPool) -> Vec<Container> {
 }
 
 /// The init container that checks an image that is only assumed to have pgctld, at this path.
-pub fn assumption_check(pods: &PodSettings, pool: &ShardPool, pgctld: &str) -> Option<Container> {
+pub fn assumption_check(pool: &ShardPool, pgctld: &str) -> Option<Container> {
     let image = &pool.postgres.image;
     let is_assumed = pool.pgctld_image.is_none() && image_name(image) != "pgctld";
-    (is_assumed && pods.has(Feature::PgctldCheck)).then(|| Container {
+    is_assumed.then(|| Container {
         command: Some(["sh", "-c", HAS_PROGRAMS, "sh", pgctld].map(str::to_owned).into()),
         ..container(INIT_CONTAINERS[1], image, &pool.postgres.resources)
     })
@@ -68,27 +62,10 @@ pub fn with_programs(pool: &ShardPool, mut container: Container) -> Container {
     on_path(container)
 }
 
-/// Command line by which pgBackRest's server is found in the pods of a pool.
-pub fn pgbackrest_server(pool: &ShardPool) -> &'static str {
-    if pool.pgctld_image.is_some() { PGBACKREST_SERVER } else { pgbackrest::SERVER }
-}
-
-/// Runs the command of a container, and those of its probes, with the programs on the path.
-fn on_path(container: Container) -> Container {
-    let run = |command: Vec<String>| -> Vec<String> {
-        RUN.iter().map(|&word| word.to_owned()).chain(command).collect()
-    };
-    let probe = |probe: Probe| {
-        let exec = probe.exec.map(|exec| ExecAction { command: exec.command.map(run) });
-        Probe { exec, ..probe }
-    };
-    Container {
-        command: container.command.map(run),
-        startup_probe: container.startup_probe.map(probe),
-        liveness_probe: container.liveness_probe.map(probe),
-        readiness_probe: container.readiness_probe.map(probe),
-        ..container
-    }
+/// Runs the command of a container with the programs on the path.
+fn on_path(mut container: Container) -> Container {
+    container.command.get_or_insert_default().splice(..0, RUN.map(str::to_owned));
+    container
 }
 
 #[cfg(test)]
@@ -100,6 +77,11 @@ mod tests {
 
     use super::*;
     use crate::observe::FailedCheck;
+
+    /// Command line of pgBackRest's server if it is copied from another image. It then runs with the loader and the
+    /// libraries of that image.
+    const PGBACKREST_SERVER: &str = "/multigres/lib/ld.so --argv0 /multigres/bin/pgbackrest --library-path /multigres/lib \
+                                     /multigres/lib/pgbackrest server ";
 
     fn program(path: &Path, script: &str) {
         fs::create_dir_all(path.parent().unwrap()).unwrap();

@@ -4,16 +4,13 @@
 //! configuration from a backup. So pgctld runs a script in place of PostgreSQL's `pg_ctl`. The script includes the
 //! parameters each time a server starts. It is in the ConfigMap of the shard, together with the parameters.
 
-use k8s_openapi::api::core::v1::Container;
 use multigres_crds::parameter::find;
 use multigres_crds::resolve::{MAX_CONNECTIONS, log_sizes, reserved_connections};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, StringMap};
 use multigres_webhooks::rules::is_reloadable;
 
-use super::{checks, direct};
+use super::checks;
 use crate::build::Manifest;
-use crate::build::container::with_path;
 
 /// Mount path of a shard's ConfigMap.
 pub const CONFIGURATION_PATH: &str = "/etc/pgctld";
@@ -31,30 +28,14 @@ const KEEPALIVES: [(&str, &str); 3] =
 /// For an orchestrator, a standby hears its primary until three of these intervals have passed without a message.
 const STATUS_INTERVAL: (&str, &str) = ("wal_receiver_status_interval", "3s");
 
-/// True if the servers of a shard start with the script. Before revision 3, only shards with parameters do so.
-/// Since then, all of them do, because the retained data of a deleted database may need higher limits than
-/// Multigres sets.
-pub fn are_included(shard: &MultiShardSpec) -> bool {
-    shard.pods.has(Feature::ParameterFile)
-        || !shard.parameters.is_empty()
-        || direct::certificate_path(shard).is_some()
-}
-
 /// Files for the ConfigMap of a shard, with these parameters.
-pub fn files(shard: &MultiShardSpec, parameters: String) -> Vec<(&'static str, String)> {
-    if !are_included(shard) {
-        return Vec::new();
-    }
+pub fn files(parameters: String) -> Vec<(&'static str, String)> {
     let mut files = included(parameters).to_vec();
     files.push((PG_REWIND.0, PG_REWIND.1.to_owned()));
     files.push(("work.sh", include_str!("../../pod/live/work.sh").to_owned()));
     files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
-    if shard.pods.has(Feature::RequestedHugePages) {
-        files.push(("initdb", include_str!("../../pod/live/initdb.sh").to_owned()));
-    }
-    if shard.pods.has(Feature::CheapChecks) {
-        files.push((checks::FILE.0, checks::FILE.1.to_owned()));
-    }
+    files.push(("initdb", include_str!("../../pod/live/initdb.sh").to_owned()));
+    files.push((checks::FILE.0, checks::FILE.1.to_owned()));
     files
 }
 
@@ -62,8 +43,7 @@ pub fn files(shard: &MultiShardSpec, parameters: String) -> Vec<(&'static str, S
 fn with_those_of_operator(shard: &MultiShardSpec) -> StringMap {
     let mut parameters = shard.parameters.clone();
     let defaults = KEEPALIVES.into_iter().filter(|_| shard.is_direct());
-    let defaults = defaults.chain(shard.pods.has(Feature::FallbackElections).then_some(STATUS_INTERVAL));
-    let defaults = defaults.chain(huge_pages(shard));
+    let defaults = defaults.chain([STATUS_INTERVAL, huge_pages(shard)]);
     for (name, value) in defaults.filter(|(name, _)| find(&shard.parameters, name).is_none()) {
         parameters.insert(name.to_owned(), value.to_owned());
     }
@@ -76,11 +56,10 @@ fn with_those_of_operator(shard: &MultiShardSpec) -> StringMap {
 }
 
 /// A server dies of a bus error if it finds huge pages that its container may not use.
-fn huge_pages(shard: &MultiShardSpec) -> Option<(&'static str, &'static str)> {
+fn huge_pages(shard: &MultiShardSpec) -> (&'static str, &'static str) {
     let mut limits = shard.pools.iter().map(|pool| &pool.postgres.resources.limits);
     let are_requested = limits.all(|limits| limits.iter().any(|(name, _)| name.starts_with("hugepages-")));
-    let value = if are_requested { "try" } else { "off" };
-    shard.pods.has(Feature::RequestedHugePages).then_some(("huge_pages", value))
+    ("huge_pages", if are_requested { "try" } else { "off" })
 }
 
 fn included(parameters: String) -> [(&'static str, String); 2] {
@@ -101,11 +80,9 @@ pub fn configuration(parameters: &StringMap) -> String {
 }
 
 /// True if a change of this parameter restarts the instances of a shard.
-pub fn needs_restart(shard: &MultiShardSpec, parameter: &str) -> bool {
+pub fn needs_restart(parameter: &str) -> bool {
     // `pg_ctl.sh` turns that one off by an option, unless the file has it.
-    !shard.pods.has(Feature::Reload)
-        || !is_reloadable(parameter)
-        || parameter.eq_ignore_ascii_case("restart_after_crash")
+    !is_reloadable(parameter) || parameter.eq_ignore_ascii_case("restart_after_crash")
 }
 
 /// The parameters whose change restarts the instances. The sizes of the WAL that are derived from the sizes of the
@@ -114,14 +91,9 @@ pub fn read_at_start(shard: &MultiShardSpec) -> String {
     let log = log_sizes(shard.pools.iter().map(|pool| &pool.data_volume_claim_template));
     let mut parameters = with_those_of_operator(shard);
     parameters.retain(|name, value| {
-        needs_restart(shard, name) && !log.iter().any(|(sized, size)| name == sized && value == size)
+        needs_restart(name) && !log.iter().any(|(sized, size)| name == sized && value == size)
     });
     configuration(&parameters)
-}
-
-/// Lets the container of pgctld use the script, if its shard does.
-pub fn with_script(shard: &MultiShardSpec, container: Container) -> Container {
-    if are_included(shard) { with_path(container, CONFIGURATION_PATH) } else { container }
 }
 
 /// Sets a script in the ConfigMap among the manifests of a shard.

@@ -4,7 +4,6 @@ use k8s_openapi::api::core::v1::{Container, EnvVar, PodTemplateSpec, Volume, Vol
 use multigres_crds::labels::Labels;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{MAX_CONNECTIONS, pooled_connections};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, ResolvedContainer, SecretKeyReference, ShardPool, StringMap};
 use multigres_crds::{defaults, names};
 use multigres_planner::logins::MONITOR;
@@ -12,12 +11,12 @@ use multigres_planner::logins::MONITOR;
 use super::parameters::{self, CONFIGURATION_PATH};
 use super::{
     bucket_check, direct, entry, first_backup, first_copy, hang, initdb, key_reload, own_image, pg_hba,
-    pgbackrest, pooler_role, recovery, reload, spare_keys, user_name, wrapped,
+    pgbackrest, pooler_role, recovery, reload, spare_keys, user_name,
 };
 use crate::build::container::{ComponentContainer, container, env, http_get, port};
 use crate::build::digest::digest;
 use crate::build::observability::{with_metrics, with_pgctld_metrics};
-use crate::build::pod::Pod;
+use crate::build::pod::{Pod, annotate};
 use crate::build::ports::{
     EXPORTER_METRICS, PGBACKREST, PGBACKREST_OF_POOLERS, PGCTLD_GRPC, PGCTLD_HTTP, POOLER_GRPC, POOLER_HTTP,
     POSTGRES,
@@ -85,20 +84,12 @@ impl<'a> Pooler<'a> {
     /// Builds the pod template. Its digest of the configuration changes when PostgreSQL must be restarted. Scripts
     /// that are read each time are not part of it.
     pub fn template(self) -> PodTemplateSpec {
-        let is_configured = parameters::are_included(self.shard);
-        let rules = pg_hba::file(self.shard).filter(|_| !self.shard.pods.has(Feature::Reload));
-        let (_, rules) = rules.unwrap_or_default();
-        let configuration = [PG_HBA, &rules, &parameters::read_at_start(self.shard)].concat();
+        let configuration = digest(&[PG_HBA, &parameters::read_at_start(self.shard)].concat());
         let (pool, settings) = (self.pool, &self.shard.pods);
         let mut template = self.pod().template();
         user_name::add(&mut template, pool, settings);
-        if settings.has(Feature::LongGrace) {
-            template.spec.get_or_insert_default().termination_grace_period_seconds = Some(LONG_GRACE);
-        }
-        if is_configured {
-            let annotations = template.metadata.get_or_insert_default().annotations.get_or_insert_default();
-            annotations.insert(CONFIGURATION_DIGEST.to_owned(), digest(&configuration));
-        }
+        template.spec.get_or_insert_default().termination_grace_period_seconds = Some(LONG_GRACE);
+        annotate(&mut template, CONFIGURATION_DIGEST, Some(&configuration));
         template
     }
 
@@ -109,10 +100,10 @@ impl<'a> Pooler<'a> {
         let exporter = self.shard.postgres_exporter.as_ref().map(|exporter| self.exporter(exporter));
         let init_containers = own_image::init_containers(pool)
             .into_iter()
-            .chain(own_image::assumption_check(settings, pool, PGCTLD))
+            .chain(own_image::assumption_check(pool, PGCTLD))
             .chain(initdb::check(self.shard, pool))
             .chain(bucket_check::init_container(self.shard, pool))
-            .chain(first_copy::init_container(self.shard, pool, &self.repository()));
+            .chain([first_copy::init_container(self.shard, pool, &self.repository())]);
         Pod {
             settings,
             placement: pool.placement.as_deref(),
@@ -127,9 +118,8 @@ impl<'a> Pooler<'a> {
         }
     }
 
-    /// The container of pgctld. Its readiness probe checks if PostgreSQL accepts connections. Multipooler is ready as
-    /// soon as it serves gRPC, and the `/ready` endpoint of pgctld waits for a PostgreSQL that only multipooler
-    /// starts.
+    /// The container of pgctld, which is ready while PostgreSQL accepts connections. Multipooler is ready as soon as it
+    /// serves gRPC. The startup probe cannot wait for PostgreSQL, which only multipooler starts.
     fn pgctld(&self) -> Container {
         let mut startup = http_get("/live", PGCTLD_HTTP);
         startup.period_seconds = Some(1);
@@ -143,28 +133,24 @@ impl<'a> Pooler<'a> {
             format!("--pg-database={}", self.shard.database),
             format!("--grpc-socket-file={PGCTLD_SOCKET}"),
             format!("--pg-hba-template={CONFIGURATION_PATH}/{PG_HBA_FILE}"),
-        ];
-        if self.shard.pods.has(Feature::LocalPgctld) || self.shard.pods.internal_tls_secret_ref.is_some() {
             // pgctld executes the commands of any client that can connect, but only the pooler in the same pod
             // needs it.
-            args.push("--grpc-bind-address=127.0.0.1".to_owned());
-        }
-        args.extend(initdb::flag(self.shard));
+            "--grpc-bind-address=127.0.0.1".to_owned(),
+            initdb::flag(self.shard),
+        ];
+        args.extend(pgbackrest::server_args());
         let mut mounts = self.shared_mounts();
         mounts.push(volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH));
         mounts.push(volume::mount(SHARED_MEMORY, "/dev/shm"));
         mounts.extend(direct::mount(self.shard));
         mounts.extend(key_reload::volume(self.shard).map(|(_, mount)| mount));
         mounts.extend(spare_keys::volumes(self.shard).map(|(_, mount)| mount));
-        let mut ports = vec![
+        let ports = vec![
             port("postgres", POSTGRES),
             port("pgctld-http", PGCTLD_HTTP),
             port("pgctld-grpc", PGCTLD_GRPC),
+            port("pgbackrest", PGBACKREST),
         ];
-        if self.shard.is_backed_up_by_standbys() {
-            args.extend(pgbackrest::server_args());
-            ports.push(port("pgbackrest", PGBACKREST));
-        }
         let is_copied = self.pool.pgctld_image.is_some();
         let program = if is_copied { own_image::PGCTLD } else { PGCTLD };
         let mut container = Container {
@@ -177,16 +163,10 @@ impl<'a> Pooler<'a> {
             volume_mounts: Some(mounts),
             ..container("pgctld", &self.pool.postgres.image, &self.pool.postgres.resources)
         };
-        container.env.get_or_insert_default().extend(recovery::wal_processes(&self.shard.pods, self.pool));
-        if self.shard.pods.has(Feature::PoolerRole) {
-            container = pooler_role::in_pgctld(container, CONFIGURATION_PATH);
-        }
-        let container = if self.shard.pods.has(Feature::EntryScript) {
-            entry::start(container, self.shard, self.pool)
-        } else {
-            wrapped::start(container, self.shard, self.pool)
-        };
-        own_image::with_programs(self.pool, reload::in_pgctld(container, self.shard))
+        container.env.get_or_insert_default().extend(recovery::wal_processes(self.pool));
+        let container = pooler_role::in_pgctld(container, CONFIGURATION_PATH);
+        let container = entry::start(container, self.shard, self.pool);
+        own_image::with_programs(self.pool, reload::in_pgctld(container))
     }
 
     fn multipooler(&self) -> Container {
@@ -213,12 +193,8 @@ impl<'a> Pooler<'a> {
             format!("--connpool-global-capacity={connections}"),
             "--service-map=grpc-pooler".to_owned(),
         ];
-        if self.shard.is_backed_up_by_standbys() {
-            args.extend(pgbackrest::client_args());
-        }
-        if self.shard.pods.has(Feature::LongTransactions) {
-            args.extend(TRANSACTIONS.map(str::to_owned));
-        }
+        args.extend(pgbackrest::client_args());
+        args.extend(TRANSACTIONS.map(str::to_owned));
         let multipooler = ComponentContainer {
             name: "multipooler",
             image: &self.pool.multi_pooler.image,
@@ -230,56 +206,40 @@ impl<'a> Pooler<'a> {
             args,
         };
         let mut container = multipooler.container();
-        if self.shard.pods.has(Feature::LongGrace) {
-            container
-                .command
-                .get_or_insert_default()
-                .splice(..0, ["sh", "-c", WITH_DEADLINE].map(str::to_owned));
-        }
-        if self.shard.pods.has(Feature::HangProbes) {
-            container.liveness_probe = Some(hang::server(POOLER_HTTP));
-        }
-        if self.shard.pods.has(Feature::Handovers) && self.shard.wants_standbys() {
+        container.command.get_or_insert_default().splice(..0, ["sh", "-c", WITH_DEADLINE].map(str::to_owned));
+        container.liveness_probe = Some(hang::server(POOLER_HTTP));
+        if self.shard.wants_standbys() {
             container.lifecycle = Some(pre_stop::pooler(POSTGRES, PGDATA));
         }
-        if self.shard.pods.has(Feature::PoolerRole) {
-            container = pooler_role::in_pooler(container);
-        }
+        container = pooler_role::in_pooler(container);
         let env = container.env.get_or_insert_default();
         env.extend(self.shared_env(PGBACKREST_OF_POOLERS));
-        let restore_command = recovery::restore_command(CONFIGURATION_PATH);
-        if self.shard.is_backed_up_by_standbys() {
-            env.extend([recovery::with_archive_timeout(restore_command), pgbackrest::no_expiry()]);
-        } else {
-            env.push(restore_command);
-        }
+        env.extend([
+            recovery::with_archive_timeout(recovery::restore_command(CONFIGURATION_PATH)),
+            pgbackrest::no_expiry(),
+        ]);
         container.volume_mounts.get_or_insert_default().extend(self.shared_mounts());
-        internal_tls::server(first_backup::with_script(self.shard, container), &self.shard.pods)
+        internal_tls::server(first_backup::with_script(container), &self.shard.pods)
     }
 
     /// The limit of shared memory, which equals the memory limit of PostgreSQL.
-    fn shared_memory_limit(&self) -> Option<Quantity> {
+    fn shared_memory_limit(&self) -> Quantity {
         let limit = self.pool.postgres.resources.limits.get("memory");
-        self.shard
-            .pods
-            .has(Feature::SharedMemoryLimit)
-            .then(|| limit.cloned().unwrap_or_else(|| SHARED_MEMORY_LIMIT.into()))
+        limit.cloned().unwrap_or_else(|| SHARED_MEMORY_LIMIT.into())
     }
 
     /// The container of the PostgreSQL exporter. It has no probes, because its failure must not take an instance
     /// out of service. Until its role exists in PostgreSQL, it reports that it cannot log in.
     fn exporter(&self, exporter: &ResolvedContainer) -> Container {
         let uri = format!("localhost:{POSTGRES}/{}?sslmode=disable", self.shard.database);
-        let (user, password) =
-            if self.shard.has_monitor() { (MONITOR, MONITOR_PASSWORD) } else { ("postgres", PASSWORD) };
         Container {
             env: Some(vec![
                 env("DATA_SOURCE_URI", &uri),
-                env("DATA_SOURCE_USER", user),
+                env("DATA_SOURCE_USER", MONITOR),
                 env("DATA_SOURCE_PASS_FILE", PASSWORD_FILE),
             ]),
             ports: Some(vec![port("metrics", EXPORTER_METRICS)]),
-            volume_mounts: Some(vec![volume::mount_read_only(password, PASSWORD_PATH)]),
+            volume_mounts: Some(vec![volume::mount_read_only(MONITOR_PASSWORD, PASSWORD_PATH)]),
             ..container("postgres-exporter", &exporter.image, &exporter.resources)
         }
     }
@@ -300,39 +260,31 @@ impl<'a> Pooler<'a> {
     fn shared_mounts(&self) -> Vec<VolumeMount> {
         let backups = self.repository().claim().map(|_| volume::mount(BACKUPS, BACKUP_PATH));
         let password = volume::mount_read_only(PASSWORD, PASSWORD_PATH);
-        let certificate = self.shard.is_backed_up_by_standbys().then(pgbackrest::certificate_mount);
         let authority = repository::authority(self.shard).map(|(_, mount)| mount);
         let always = [volume::mount(DATA, POOLER_DIR), password];
-        always.into_iter().chain(backups).chain(certificate).chain(authority).collect()
+        always.into_iter().chain(backups).chain([pgbackrest::certificate_mount()]).chain(authority).collect()
     }
 
     fn volumes(&self) -> Vec<Volume> {
         let names = self.shard.names();
-        let configuration = if parameters::are_included(self.shard) {
-            volume::executable_config_map(CONFIGURATION, names.pg_hba())
-        } else {
-            volume::config_map(CONFIGURATION, names.pg_hba())
-        };
         let mut volumes = vec![
-            configuration,
+            volume::executable_config_map(CONFIGURATION, names.pg_hba()),
             volume::secret_key(PASSWORD, &self.shard.password.secret_key_ref, "password"),
             // The default of 64 MiB is too small for parallel queries.
-            volume::memory(SHARED_MEMORY, self.shared_memory_limit().as_ref()),
+            volume::memory(SHARED_MEMORY, Some(&self.shared_memory_limit())),
         ];
         volumes.extend(self.repository().claim().map(|claim| volume::claimed(BACKUPS, claim.clone())));
-        if self.shard.is_backed_up_by_standbys() {
-            volumes.push(pgbackrest::certificate_volume(self.shard, self.namespace, self.env));
-        }
-        if self.shard.has_monitor() {
+        volumes.push(pgbackrest::certificate_volume(self.shard, self.namespace, self.env));
+        if self.shard.postgres_exporter.is_some() {
             let password =
                 SecretKeyReference { name: names.monitor(), key: defaults::PASSWORD_KEY.to_owned() };
             volumes.push(volume::optional_secret_key(MONITOR_PASSWORD, &password, "password"));
         }
         volumes.extend(key_reload::volume(self.shard).map(|(volume, _)| volume));
         volumes.extend(repository::authority(self.shard).map(|(volume, _)| volume));
-        volumes.extend(reload::volume(self.shard));
+        volumes.push(reload::volume());
         volumes.extend(spare_keys::volumes(self.shard).map(|(volume, _)| volume));
-        volumes.extend(first_backup::volume(self.shard));
+        volumes.push(first_backup::volume(self.shard));
         volumes.extend(own_image::volume(self.pool));
         volumes.extend(direct::volume(self.shard));
         volumes.extend(topology::volumes(&self.shard.global_topology));

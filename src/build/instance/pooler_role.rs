@@ -4,27 +4,24 @@
 //! its data says that it exists. That file travels with backups and rewinds. With older data, the pooler is `postgres` until
 //! the operator has created the role and the file, and has replaced its pod.
 
-use k8s_openapi::api::core::v1::{Container, Probe};
-use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::MultiShardSpec;
+use k8s_openapi::api::core::v1::Container;
 use multigres_planner::logins::{POOLER, pooler_role};
 
-use super::pgpass;
-use crate::build::container::{env, with_script_before};
+use crate::build::container::env;
 
 /// Key of the statements for a new database in the ConfigMap of a shard.
 const FILE: &str = "pooler_role.sql";
 /// Writes the file that says that the role exists, if it does.
 pub const MARK: &str = include_str!("pooler_role/mark.sql");
 
-/// Statements that give new or restored data the role, if its poolers use one.
-pub fn statements(shard: &MultiShardSpec) -> Option<String> {
-    shard.pods.has(Feature::PoolerRole).then(|| format!("{};\n{MARK}", pooler_role()))
+/// Statements that give new or restored data the role.
+pub fn statements() -> String {
+    format!("{};\n{MARK}", pooler_role())
 }
 
 /// The file for the ConfigMap of a shard.
-pub fn file(shard: &MultiShardSpec) -> Option<(&'static str, String)> {
-    Some((FILE, format!("begin;\n{};\ncommit;\n", statements(shard)?)))
+pub fn file() -> (&'static str, String) {
+    (FILE, format!("begin;\n{};\ncommit;\n", statements()))
 }
 
 /// Makes pgctld create the role in a new database, and tells the scripts in the directory `configuration` about it.
@@ -38,20 +35,9 @@ pub fn in_pgctld(mut container: Container, configuration: &str) -> Container {
 pub fn in_pooler(mut container: Container) -> Container {
     // Each role keeps this many connections from the others, even if it is idle.
     container.args.get_or_insert_default().push("--connpool-min-capacity-per-user=4".to_owned());
-    let shell =
-        ["sh", "-c", include_str!("../../pod/frozen/pooler_role/choose.sh"), POOLER].map(str::to_owned);
+    let shell = ["sh", "-c", include_str!("../../pod/template/choose.sh"), POOLER].map(str::to_owned);
     let command = shell.into_iter().chain(container.command.into_iter().flatten());
     Container { command: Some(command.collect()), ..container }
-}
-
-/// Extends a probe, so that it also updates the password file. `password` is the file with the mounted password.
-pub fn updating(probe: Probe, password: &str, port: &str) -> Probe {
-    with_script_before(
-        probe,
-        "pgpass",
-        include_str!("../../pod/frozen/pooler_role/pgpass.sh"),
-        &[password, pgpass::FILE, port],
-    )
 }
 
 #[cfg(test)]

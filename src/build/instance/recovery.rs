@@ -2,8 +2,7 @@
 
 use k8s_openapi::api::core::v1::EnvVar;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::revision::Feature;
-use multigres_crds::v1alpha1::{PodSettings, ShardPool};
+use multigres_crds::v1alpha1::ShardPool;
 
 use crate::build::container::env;
 
@@ -28,13 +27,13 @@ pub fn with_archive_timeout(restore_command: EnvVar) -> EnvVar {
 }
 
 /// Tells the scripts how many segments they may move at once. The processes count toward the memory limit of PostgreSQL.
-pub fn wal_processes(pods: &PodSettings, pool: &ShardPool) -> Option<EnvVar> {
+pub fn wal_processes(pool: &ShardPool) -> Option<EnvVar> {
     const MOST: i128 = 8;
     /// 256Mi, in billionths.
     const MEMORY_FOR_EACH: i128 = 1_000_000_000 << 28;
     let limit = pool.postgres.resources.limits.get("memory").and_then(Quantity::value);
     let count = limit.map_or(MOST, |limit| MOST.min(limit.0 / MEMORY_FOR_EACH));
-    (pods.has(Feature::ParallelWal) && count > 1).then(|| env("WAL_PROCESSES", &count.to_string()))
+    (count > 1).then(|| env("WAL_PROCESSES", &count.to_string()))
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@
 //! of their own. So each pod has a copy in memory, which the operator replaces through `live/reload.sh`.
 
 use k8s_openapi::api::core::v1::{ConfigMap, Container, Volume};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
 
 use super::parameters::{self, CONFIGURATION_PATH};
@@ -30,26 +29,18 @@ pub struct Configuration {
 }
 
 impl Configuration {
-    /// None if the instances of the shard reload nothing.
-    pub fn of(shard: &MultiShardSpec) -> Option<Self> {
-        if !shard.pods.has(Feature::Reload) {
-            return None;
-        }
+    /// The configuration that the spec of a shard asks for.
+    pub fn of(shard: &MultiShardSpec) -> Self {
         let (all, (_, rules)) = (parameters::all(shard), pg_hba::file(shard).unwrap_or_default());
         let digest =
             format!("{}/{}", digest(&parameters::read_at_start(shard)), digest(&format!("{all}\n{rules}")));
-        Some(Self { parameters: format!("{all}{DIGEST} = '{digest}'\n"), digest, rules })
+        Self { parameters: format!("{all}{DIGEST} = '{digest}'\n"), digest, rules }
     }
 
     /// The command that loads it.
     pub fn command(&self) -> String {
         format!("sh {CONFIGURATION_PATH}/reload.sh {}", self.digest)
     }
-}
-
-/// The parameters for the ConfigMap of a shard.
-pub fn file(shard: &MultiShardSpec) -> String {
-    Configuration::of(shard).map_or_else(|| parameters::all(shard), |reloaded| reloaded.parameters)
 }
 
 /// The digest of the configuration in a ConfigMap.
@@ -67,15 +58,13 @@ pub fn keep_files(shard: &MultiShard, existing: &ConfigMap, manifests: &mut [Man
 }
 
 /// The volume for a pod's copy.
-pub fn volume(shard: &MultiShardSpec) -> Option<Volume> {
-    shard.pods.has(Feature::Reload).then(|| volume::memory(VOLUME, None))
+pub fn volume() -> Volume {
+    volume::memory(VOLUME, None)
 }
 
 /// Gives the container of pgctld that volume.
-pub fn in_pgctld(mut container: Container, shard: &MultiShardSpec) -> Container {
-    if shard.pods.has(Feature::Reload) {
-        container.env.get_or_insert_default().push(env("OWN_SETTINGS", PATH));
-        container.volume_mounts.get_or_insert_default().push(volume::mount(VOLUME, PATH));
-    }
+pub fn in_pgctld(mut container: Container) -> Container {
+    container.env.get_or_insert_default().push(env("OWN_SETTINGS", PATH));
+    container.volume_mounts.get_or_insert_default().push(volume::mount(VOLUME, PATH));
     container
 }

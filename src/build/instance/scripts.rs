@@ -1,4 +1,4 @@
-//! The live scripts that the ConfigMap of every shard has. A pod still needs them after a return to an older revision.
+//! The live scripts that the ConfigMap of every shard has.
 
 use super::recovery::{RESTORE_WAL, RESTORE_WAL_FILE};
 

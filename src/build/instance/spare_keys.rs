@@ -1,7 +1,6 @@
 //! Keys of Secrets that the container of PostgreSQL watches for the sake of a disaster.
 
 use k8s_openapi::api::core::v1::{Volume, VolumeMount};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, SecretKeyReference};
 
 use crate::build::volume;
@@ -10,9 +9,8 @@ use crate::build::volume;
 pub fn volumes(shard: &MultiShardSpec) -> impl Iterator<Item = (Volume, VolumeMount)> {
     let reset =
         SecretKeyReference { name: shard.password.secret_key_ref.name.clone(), key: "reset".to_owned() };
-    let reset = shard.pods.has(Feature::Disasters).then_some(("password-reset", reset));
     let encryption = shard.backup.encryption_key().map(|key| ("encryption", key.clone()));
-    reset.into_iter().chain(encryption).map(|(name, key)| {
+    [("password-reset", reset)].into_iter().chain(encryption).map(|(name, key)| {
         (
             volume::optional_secret_key(name, &key, "key"),
             volume::mount_read_only(name, &format!("/var/run/secrets/{name}")),

@@ -3,7 +3,6 @@
 
 use k8s_openapi::api::core::v1::{Container, PodTemplateSpec, VolumeMount};
 use multigres_crds::resolve::image_name;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{PodSettings, ShardPool};
 
 use crate::build::container::{container, literal};
@@ -19,13 +18,13 @@ const LOCALE: &str = "\nlocaledef --inputfile=en_US --charmap=UTF-8 /users/local
 
 /// Adds an init container that writes `/etc/passwd` for the containers with the pool's PostgreSQL, if it may lack the id.
 pub fn add(template: &mut PodTemplateSpec, pool: &ShardPool, settings: &PodSettings) {
-    let may_lack_id = settings.assigned_user_ids == Some(true)
-        || (settings.has(Feature::AnyUser) && image_name(&pool.postgres.image) != "pgctld");
+    let may_lack_id =
+        settings.assigned_user_ids == Some(true) || image_name(&pool.postgres.image) != "pgctld";
     let Some(pod) = template.spec.as_mut().filter(|_| may_lack_id) else {
         return;
     };
-    let lacks_locale = settings.has(Feature::AnyUser)
-        && ["cloudnative-", "-minimal"].into_iter().all(|part| pool.postgres.image.contains(part));
+    let lacks_locale =
+        ["cloudnative-", "-minimal"].into_iter().all(|part| pool.postgres.image.contains(part));
     let script = [SCRIPT, if lacks_locale { LOCALE } else { "" }].concat();
     let mount = |name: &str, path: &str| VolumeMount {
         sub_path: Some(name.to_owned()),

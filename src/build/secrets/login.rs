@@ -5,7 +5,6 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{Connection, DatabaseRecord, MultiShard};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -153,7 +152,7 @@ impl Login<'_> {
             port: *port,
             reads: reads_port.map(|port| format!("{host}:{port}")),
             demands_tls: *tls,
-            for_jdbc: self.shard.spec.pods.has(Feature::SimpleJdbc).then_some(SIMPLE_PROTOCOL),
+            for_jdbc: Some(SIMPLE_PROTOCOL),
         }
     }
 

@@ -8,9 +8,8 @@ use super::*;
 use crate::build::repository::Repository;
 use crate::build::restore::restore;
 
-fn shard(revision: i32, is_insecure: bool) -> MultiShard {
+fn shard(is_insecure: bool) -> MultiShard {
     let mut shard = shards(&sample()).next().unwrap();
-    shard.spec.pods.workload_revision = Some(revision);
     let s3 = json!({
         "bucket": "b", "region": "r", "endpoint": "https://s3", "insecureSkipVerify": is_insecure,
         "caSecretRef": {"name": "ca"}, "credentialsSecretRef": {"name": "keys"},
@@ -20,9 +19,9 @@ fn shard(revision: i32, is_insecure: bool) -> MultiShard {
 }
 
 #[test]
-fn instances_verify_an_endpoint_from_revision_6() {
-    for (revision, is_insecure, verifies) in [(5, false, false), (6, false, true), (6, true, false)] {
-        let pod = pods(&shard(revision, is_insecure).build(&Environment::default())).remove(0);
+fn instances_verify_an_endpoint() {
+    for (is_insecure, verifies) in [(false, true), (true, false)] {
+        let pod = pods(&shard(is_insecure).build(&Environment::default())).remove(0);
         assert_eq!(pod.volumes.iter().flatten().any(|volume| volume.name == "bucket-ca"), verifies);
         for found in containers(&pod).into_iter().filter(|found| mount_path(found, DATA).is_some()) {
             let settings = [
@@ -30,7 +29,7 @@ fn instances_verify_an_endpoint_from_revision_6() {
                 env(found, "PGBACKREST_REPO1_STORAGE_CA_FILE").is_some(),
                 mount_path(found, "bucket-ca").is_some(),
             ];
-            assert_eq!(settings, [verifies; 3], "{revision}: {}", found.name);
+            assert_eq!(settings, [verifies; 3], "{}", found.name);
             // Kubernetes would replace it.
             assert!(!found.command.as_ref().unwrap().concat().contains("$$"), "{}", found.name);
         }
@@ -38,19 +37,17 @@ fn instances_verify_an_endpoint_from_revision_6() {
 }
 
 #[test]
-fn changed_keys_change_no_template_from_revision_6() {
-    for (revision, is_same) in [(5, false), (6, true)] {
-        let mut shard = shard(revision, false);
-        let before = templates(&shard.build(&Environment::default()));
-        let secret = shard.status.get_or_insert_default().bucket_credentials.get_or_insert_default();
-        secret.renewed = Some("2".to_owned());
-        assert_eq!(templates(&shard.build(&Environment::default())) == before, is_same, "{revision}");
-    }
+fn changed_keys_change_no_template() {
+    let mut shard = shard(false);
+    let before = templates(&shard.build(&Environment::default()));
+    let secret = shard.status.get_or_insert_default().bucket_credentials.get_or_insert_default();
+    secret.renewed = Some("2".to_owned());
+    assert_eq!(templates(&shard.build(&Environment::default())), before);
 }
 
 #[test]
 fn a_moving_shard_checks_the_new_bucket_and_has_its_backups_in_the_former_place() {
-    let mut shard = shard(6, false);
+    let mut shard = shard(false);
     assert_eq!(Repository::with_backups(&shard), Repository::of(&shard.spec));
     shard.status =
         from_value(json!({"initialized": "True", "repository": {"claim": {"name": "old"}}})).unwrap();
@@ -72,7 +69,7 @@ fn instance_and_restore(shard: &MultiShard) -> [PodSpec; 2] {
 
 #[test]
 fn own_key_names_replace_each_reference_to_a_key_and_nothing_else() {
-    let mut shard = shard(7, false);
+    let mut shard = shard(false);
     let before = json!(instance_and_restore(&shard)).to_string();
     shard.spec.backup.s3.as_mut().unwrap().credentials_keys =
         from_value(json!({"accessKeyId": "id", "sessionToken": "token"})).unwrap();
@@ -86,7 +83,7 @@ fn own_key_names_replace_each_reference_to_a_key_and_nothing_else() {
 #[test]
 fn each_writer_of_backups_gets_a_compression_that_is_not_the_default() {
     for (compression, expected) in [("zstd", None), ("gzip", Some("gz")), ("none", Some("none"))] {
-        let mut shard = shard(1, false);
+        let mut shard = shard(false);
         shard.spec.backup.compression = from_value(json!(compression)).unwrap();
         let [instance, job] = instance_and_restore(&shard);
         for (pod, name) in [(&instance, "pgctld"), (&instance, "multipooler"), (&job, "backup")] {
@@ -97,14 +94,13 @@ fn each_writer_of_backups_gets_a_compression_that_is_not_the_default() {
 
 #[test]
 fn the_processes_that_move_wal_fit_the_memory() {
-    for (revision, limits, expected) in [
-        (7, json!({}), None),
-        (8, json!({}), Some("8")),
-        (8, json!({"memory": "200Mi"}), None),
-        (8, json!({"memory": "512Mi"}), Some("2")),
-        (8, json!({"memory": "1Ti"}), Some("8")),
+    for (limits, expected) in [
+        (json!({}), Some("8")),
+        (json!({"memory": "200Mi"}), None),
+        (json!({"memory": "512Mi"}), Some("2")),
+        (json!({"memory": "1Ti"}), Some("8")),
     ] {
-        let mut shard = shard(revision, false);
+        let mut shard = shard(false);
         for pool in &mut shard.spec.pools {
             pool.postgres.resources = from_value(json!({"limits": limits})).unwrap();
         }
@@ -140,7 +136,7 @@ fn each_container_that_reaches_a_repository_has_the_key_of_that_one() {
         json!({"filesystem": {"server": false, "volumeClaimTemplate": claim, "encryptionKeySecretRef": key("own")}}),
     ] {
         let templates = json!([{"name": "app", "spec": {"storage": "1Gi"}}]);
-        let spec = json!({"workloadRevision": 8, "backup": location, "databases": {"templates": templates}});
+        let spec = json!({"backup": location, "databases": {"templates": templates}});
         let cluster =
             serde_json::from_value(json!({"metadata": {"name": "c", "namespace": "n"}, "spec": spec}))
                 .unwrap();

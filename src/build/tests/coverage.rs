@@ -106,7 +106,7 @@ fn golden_short_form() {
 #[test]
 fn voters_spread_without_regard_to_readers() {
     let database = serde_json::json!({"name": "app", "spec": {"storage": "1Gi", "readReplicas": 1}});
-    let spec = serde_json::json!({"workloadRevision": 9, "databases": {"templates": [database]}});
+    let spec = serde_json::json!({"databases": {"templates": [database]}});
     let cluster = serde_json::json!({"metadata": {"name": "c", "namespace": "n"}, "spec": spec});
     let objects = rendered(&serde_json::from_value(cluster).unwrap());
     let pools =
@@ -117,4 +117,24 @@ fn voters_spread_without_regard_to_readers() {
     assert_eq!(ignored["operator"], "DoesNotExist");
     let has_it = |pod: &Value| pod["metadata"]["labels"].get(ignored["key"].as_str().unwrap()).is_some();
     assert_eq!([has_it(voter), has_it(reader)], [false, true]);
+}
+
+/// So the folder of a script tells if an edit restarts pods.
+#[test]
+fn exactly_the_scripts_of_their_folder_are_in_pod_templates() {
+    let mut manifests = [sample(), every_option(), every_field(), short()].map(|it| rendered(&it)).concat();
+    for pgctld in [None, Some("pgctld".to_owned())] {
+        let mut shard = multigres_crds::resolve::shards(&sample()).next().unwrap();
+        shard.spec.initdb = Some(Box::default());
+        shard.spec.pools[0].pgctld_image = pgctld;
+        manifests.extend(shard.build(&Environment::default()));
+    }
+    let templates: String =
+        manifests.iter().filter_map(Manifest::pod_template).map(Value::to_string).collect();
+    crate::sources::each(|path, script| {
+        if path.starts_with("src/pod/") {
+            let is_included = templates.contains(json!(script).to_string().trim_matches('"'));
+            assert_eq!(is_included, path.starts_with("src/pod/template/"), "{path}");
+        }
+    });
 }

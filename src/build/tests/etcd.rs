@@ -1,16 +1,25 @@
 //! Requirements of etcd, and of an external topology.
 
 use k8s_openapi::api::core::v1::ConfigMap;
-use multigres_crds::v1alpha1::ExternalTopoServer;
+use multigres_crds::v1alpha1::{ExternalTopoServer, StringMap};
 use multigres_planner::etcd::{INITIAL_CLUSTER, INITIAL_CLUSTER_STATE};
 
 use super::*;
 
+const SETTINGS: &str = "example-multigres-cluster-etcd-settings";
+
+/// The container of the sample's etcd, and the data of its ConfigMap.
+fn etcd_with_settings() -> (Container, StringMap) {
+    let manifests = rendered(&sample());
+    let maps: Vec<ConfigMap> = all("ConfigMap", &manifests);
+    let map = maps.into_iter().find(|map| map.metadata.name.as_deref() == Some(SETTINGS)).unwrap();
+    let mut containers = pods(&manifests).into_iter().flat_map(|pod| pod.containers);
+    (containers.find(|container| container.name == "etcd").unwrap(), map.data.unwrap())
+}
+
 #[test]
 fn etcd_members_find_each_other_by_dns_name() {
-    let pods = pods(&rendered(&sample()));
-    let etcd =
-        pods.iter().flat_map(|pod| &pod.containers).find(|container| container.name == "etcd").unwrap();
+    let (etcd, settings) = &etcd_with_settings();
     let member = |pod: &str| {
         format!("http://{pod}.example-multigres-cluster-etcd-peer.multigres.svc.cluster.local:2380")
     };
@@ -18,7 +27,7 @@ fn etcd_members_find_each_other_by_dns_name() {
         .map(|ordinal| format!("example-multigres-cluster-etcd-{ordinal}"))
         .map(|pod| format!("{pod}={}", member(&pod)))
         .collect();
-    assert_eq!(arg(etcd, "initial-cluster"), Some(members.join(",").as_str()));
+    assert_eq!(settings[INITIAL_CLUSTER], members.join(","));
     // etcd compares its own entry with this character by character.
     assert_eq!(arg(etcd, "initial-advertise-peer-urls"), Some(member("$(POD_NAME)").as_str()));
     let data = arg(etcd, "data-dir").unwrap();
@@ -29,35 +38,23 @@ fn etcd_members_find_each_other_by_dns_name() {
 /// votes it has forgotten.
 #[test]
 fn a_config_map_controls_whether_etcd_may_start_without_data() {
-    const NAME: &str = "example-multigres-cluster-etcd-settings";
-    let mut cluster = sample();
-    cluster.spec.workload_revision = Some(2);
-    let [older, newer] = [&sample(), &cluster].map(rendered);
-    let maps: Vec<ConfigMap> = all("ConfigMap", &newer);
-    let map = maps.iter().find(|map| map.metadata.name.as_deref() == Some(NAME)).unwrap();
-    let data = map.data.as_ref().unwrap();
-    let [older, newer] = [older, newer].map(|manifests| {
-        let pods = pods(&manifests);
-        let mut containers = pods.iter().flat_map(|pod| &pod.containers);
-        containers.find(|container| container.name == "etcd").unwrap().clone()
-    });
+    let (etcd, settings) = etcd_with_settings();
+    assert_eq!(settings[INITIAL_CLUSTER_STATE], "new");
     for (flag, variable) in
         [("initial-cluster", INITIAL_CLUSTER), ("initial-cluster-state", INITIAL_CLUSTER_STATE)]
     {
-        assert_eq!(arg(&newer, flag), None, "an argument overrides the variable");
-        assert_eq!(Some(data[variable].as_str()), arg(&older, flag), "it starts as before");
-        let variable = newer.env.iter().flatten().find(|env| env.name == variable).unwrap();
+        assert_eq!(arg(&etcd, flag), None, "an argument overrides the variable");
+        let variable = etcd.env.iter().flatten().find(|env| env.name == variable).unwrap();
         let key = variable.value_from.as_ref().unwrap().config_map_key_ref.as_ref().unwrap();
-        assert_eq!((key.name.as_str(), key.key.as_str()), (NAME, variable.name.as_str()));
+        assert_eq!((key.name.as_str(), key.key.as_str()), (SETTINGS, variable.name.as_str()));
     }
-    assert_eq!(newer.termination_message_policy.as_deref(), Some("FallbackToLogsOnError"));
+    assert_eq!(etcd.termination_message_policy.as_deref(), Some("FallbackToLogsOnError"));
 }
 
 #[test]
 fn the_quota_of_etcd_is_half_of_its_volume() {
     let quota = |storage: &str| {
         let mut cluster = sample();
-        cluster.spec.workload_revision = Some(2);
         let etcd = cluster.spec.global_topo_server.managed_spec.as_mut().unwrap();
         let mut claim = multigres_crds::resolve::default_values::etcd_volume();
         claim.resources.requests.storage = Some(storage.into());

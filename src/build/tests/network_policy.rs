@@ -130,9 +130,6 @@ fn check(cluster: MultigresCluster) {
 fn other_pods_reach_only_gateways_in_the_samples() {
     check(sample());
     check(every_option());
-    let mut newest = sample();
-    newest.spec.workload_revision = Some(revision::NEWEST);
-    check(newest);
 }
 
 proptest! {

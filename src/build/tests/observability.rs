@@ -9,7 +9,6 @@ use super::*;
 /// Both samples with these settings. One has an etcd, the other a PostgreSQL exporter.
 fn observed(settings: &Observability) -> [Vec<Manifest>; 2] {
     [sample(), every_option()].map(|mut cluster| {
-        cluster.spec.workload_revision = Some(revision::NEWEST);
         cluster.spec.observability = Some(Box::new(settings.clone()));
         rendered(&cluster)
     })
@@ -47,32 +46,23 @@ fn each_component_of_a_pod_serves_metrics_on_its_own_port() {
 /// The pods start even without the Secret, because a missing exporter must not keep PostgreSQL from running.
 #[test]
 fn the_exporter_does_not_know_the_password_of_the_superuser() {
-    for (revision, user, volume, optional) in [
-        (revision::REVISION_3, "postgres", "password", None),
-        (revision::REVISION_4, "multigres_monitor", "monitor-password", Some(true)),
-    ] {
-        let mut cluster = every_option();
-        cluster.spec.workload_revision = Some(revision);
-        let manifests = rendered(&cluster);
-        let shards: Vec<MultiShard> = all("MultiShard", &manifests);
-        let shard = shards.iter().find(|shard| shard.spec.postgres_exporter.is_some()).unwrap();
-        let secret = secrets::monitor(shard, "secret");
-        for pod in pods(&shard.build(&Environment::default())) {
-            let exporter = container(&pod, "postgres-exporter");
-            assert_eq!(env(exporter, "DATA_SOURCE_USER"), Some(user));
-            let mounts: Vec<&str> =
-                exporter.volume_mounts.iter().flatten().map(|mount| mount.name.as_str()).collect();
-            assert_eq!(mounts, [volume]);
-            let source = pod.volumes.iter().flatten().find(|found| found.name == volume).unwrap();
-            let source = source.secret.as_ref().unwrap();
-            assert_eq!(source.optional, optional);
-            let item = &source.items.as_ref().unwrap()[0];
-            let file = format!("{}/{}", mount_path(exporter, volume).unwrap(), item.path);
-            assert_eq!(env(exporter, "DATA_SOURCE_PASS_FILE"), Some(file.as_str()));
-            let is_own = source.secret_name.as_deref() == Some(secret.name.as_str());
-            assert_eq!(is_own, optional.is_some());
-            assert!(!is_own || secret.body["data"].get(&item.key).is_some(), "{}", item.key);
-        }
+    const VOLUME: &str = "monitor-password";
+    let shards: Vec<MultiShard> = all("MultiShard", &rendered(&every_option()));
+    let shard = shards.iter().find(|shard| shard.spec.postgres_exporter.is_some()).unwrap();
+    let secret = secrets::monitor(shard, "secret");
+    for pod in pods(&shard.build(&Environment::default())) {
+        let exporter = container(&pod, "postgres-exporter");
+        assert_eq!(env(exporter, "DATA_SOURCE_USER"), Some("multigres_monitor"));
+        let mounts: Vec<&str> =
+            exporter.volume_mounts.iter().flatten().map(|mount| mount.name.as_str()).collect();
+        assert_eq!(mounts, [VOLUME]);
+        let source = pod.volumes.iter().flatten().find(|found| found.name == VOLUME).unwrap();
+        let source = source.secret.as_ref().unwrap();
+        assert_eq!((source.secret_name.as_ref(), source.optional), (Some(&secret.name), Some(true)));
+        let item = &source.items.as_ref().unwrap()[0];
+        let file = format!("{}/{}", mount_path(exporter, VOLUME).unwrap(), item.path);
+        assert_eq!(env(exporter, "DATA_SOURCE_PASS_FILE"), Some(file.as_str()));
+        assert!(secret.body["data"].get(&item.key).is_some(), "{}", item.key);
     }
 }
 
@@ -89,7 +79,8 @@ fn metrics_work_together_with_internal_tls() {
             let expected = match container.name.as_str() {
                 "etcd" => (false, true),
                 "pgctld" => (true, false),
-                _ => (true, true),
+                name if name.starts_with("multi") => (true, true),
+                _ => (false, false),
             };
             assert_eq!((has_metrics, has_certificate), expected, "{}", container.name);
         }

@@ -16,7 +16,6 @@ fn stock() -> MultigresCluster {
     let images =
         DatabaseImages { pgctld: Some(defaults::POSTGRES_IMAGE.to_owned()), ..DatabaseImages::default() };
     cluster.spec.databases.as_mut().unwrap().images = Some(images);
-    cluster.spec.workload_revision = Some(revision::NEWEST);
     cluster
 }
 
@@ -70,17 +69,10 @@ fn pgctld_is_installed_for_restores_and_drills() {
 }
 
 #[test]
-fn each_container_of_an_own_image_has_its_user_and_locale_from_revision_7() {
+fn each_container_of_an_own_image_has_its_user_and_locale() {
     let (user, minimal) = (Some("/etc/passwd"), "ghcr.io/cloudnative-pg/postgresql:17-minimal-trixie");
-    for (revision, image, expected) in [
-        (7, "a/postgis:17", user),
-        (7, minimal, user),
-        (6, minimal, None),
-        (6, "a/postgis:17", None),
-        (7, "a/pgctld:v1", None),
-    ] {
+    for (image, expected) in [("a/postgis:17", user), (minimal, user), ("a/pgctld:v1", None)] {
         let mut shard = shards(&stock()).next().unwrap();
-        shard.spec.pods.workload_revision = Some(revision);
         for pool in &mut shard.spec.pools {
             image.clone_into(&mut pool.postgres.image);
         }
@@ -89,7 +81,7 @@ fn each_container_of_an_own_image_has_its_user_and_locale_from_revision_7() {
         for pod in instances.into_iter().chain(job.spec.unwrap().template.spec) {
             for found in containers(&pod).into_iter().filter(|found| found.name != "name-user") {
                 let expected = expected.filter(|_| found.image.as_deref() == Some(image));
-                assert_eq!(mount_path(found, "users"), expected, "{revision}: {}", found.name);
+                assert_eq!(mount_path(found, "users"), expected, "{image}: {}", found.name);
                 let has_locale =
                     found.volume_mounts.iter().flatten().any(|mount| mount.mount_path.contains("en_US"));
                 assert_eq!(has_locale, expected.is_some() && image == minimal, "{image}: {}", found.name);

@@ -20,7 +20,7 @@ fn multigres(manifests: &[Manifest]) -> Vec<Container> {
     let containers = pods(manifests)
         .into_iter()
         .flat_map(|pod| pod.init_containers.into_iter().flatten().chain(pod.containers).collect::<Vec<_>>());
-    containers.filter(|container| !["etcd", "postgres-exporter"].contains(&container.name.as_str())).collect()
+    containers.filter(|container| container.name == "pgctld" || container.name.starts_with("multi")).collect()
 }
 
 #[test]
@@ -69,7 +69,8 @@ fn pgdata_is_on_the_data_volume_below_the_pooler_directory() {
 #[test]
 fn pg_hba_allows_replication_from_every_address() {
     let manifests = rendered(&sample());
-    let config_map: ConfigMap = all("ConfigMap", &manifests).remove(0);
+    let shard: MultiShard = all("MultiShard", &manifests).remove(0);
+    let config_map: ConfigMap = all("ConfigMap", &shard.build(&Environment::default())).remove(0);
     for pod in pool_pods(&manifests) {
         let pgctld = container(&pod, "pgctld");
         let volume = pod.volumes.iter().flatten().find(|volume| {
@@ -206,6 +207,29 @@ fn components_get_only_arguments_that_their_release_knows() {
         "pgctld-addr",
         "socket-file",
         "connpool-global-capacity",
+        "connpool-min-capacity-per-user",
+        "connpool-reserved-ratio",
+        "connpool-user-reserved-inactivity-timeout",
+        "grpc-bind-address",
+        "pg-initdb-args",
+        "pg-initdb-sql-files",
+        "pgbackrest-port",
+        "pgbackrest-cert-dir",
+        "pgbackrest-ca-file",
+        "pgbackrest-cert-file",
+        "pgbackrest-key-file",
+        "buffer-window",
+        "buffer-max-failover-duration",
+        "buffer-min-time-between-failovers",
+        "buffer-drain-concurrency",
+        "low-replication-lag-ms",
+        "high-replication-lag-tolerance-ms",
+        "statement-timeout",
+        "pg-replica-port",
+        "verify-replication-timeout",
+        "leader-postgres-response-threshold",
+        "leader-failover-grace-period-base",
+        "leader-failover-grace-period-max-jitter",
     ];
     for container in both().iter().flat_map(|manifests| multigres(manifests)) {
         for arg in container.args.iter().flatten().filter(|arg| *arg != "server") {
@@ -260,12 +284,10 @@ fn pools_start_in_parallel_and_update_on_delete() {
 #[test]
 fn pgctld_is_a_sidecar_so_that_it_stops_last() {
     for pod in both().iter().flat_map(|manifests| pool_pods(manifests)) {
-        let sidecars = pod.init_containers.as_ref().unwrap();
-        assert_eq!(sidecars.len(), 1);
-        assert_eq!(
-            (sidecars[0].name.as_str(), sidecars[0].restart_policy.as_deref()),
-            ("pgctld", Some("Always"))
-        );
+        let sidecars = pod.init_containers.iter().flatten();
+        let sidecars =
+            sidecars.filter_map(|found| Some((found.name.as_str(), found.restart_policy.as_deref()?)));
+        assert_eq!(sidecars.collect::<Vec<_>>(), [("pgctld", "Always")]);
         assert!(pod.termination_grace_period_seconds.unwrap() >= 60);
     }
 }
@@ -279,27 +301,19 @@ fn a_pod_is_ready_when_postgresql_accepts_connections() {
         };
         assert_eq!(path(&pgctld.startup_probe), "/live");
         assert_eq!(path(&pgctld.liveness_probe), "/live");
-        let ready = pgctld.readiness_probe.as_ref().unwrap().exec.as_ref().unwrap().command.clone().unwrap();
-        assert_eq!(ready, ["pg_isready", "-h", "/data/pg_sockets", "-p", "5432", "-q"]);
+        // `instance.sh` hides this socket from `/ready` while PostgreSQL accepts no connections.
+        assert_eq!(path(&pgctld.readiness_probe), "/ready");
+        assert_eq!(env(pgctld, "READINESS_SOCKET"), Some(arg(pgctld, "grpc-socket-file").unwrap()));
         assert_eq!(path(&container(&pod, "multipooler").readiness_probe), "/ready");
     }
 }
 
-/// From revision 2 on, the kubelet restarts hanging processes. The startup probes are unchanged.
 #[test]
-fn revision_2_adds_liveness_probes_and_a_limit_of_shared_memory() {
-    let mut cluster = sample();
-    cluster.spec.workload_revision = Some(2);
-    for pod in pool_pods(&rendered(&cluster)) {
-        let (pgctld, multipooler) = (container(&pod, "pgctld"), container(&pod, "multipooler"));
-        let startup = pgctld.startup_probe.as_ref().unwrap().http_get.as_ref().unwrap();
-        assert_eq!(startup.path.as_deref(), Some("/live"));
-        let liveness = pgctld.liveness_probe.as_ref().unwrap();
-        let command = liveness.exec.as_ref().unwrap().command.as_ref().unwrap();
-        assert_eq!(command[command.len() - 3..], ["/data/pg_sockets", "5432", "/data/pg_data"]);
-        for (container, grace) in [(pgctld, 5), (multipooler, 10)] {
-            let probe = container.liveness_probe.as_ref().unwrap();
-            assert_eq!(probe.termination_grace_period_seconds, Some(grace));
+fn hanging_processes_are_restarted_and_shared_memory_has_a_limit() {
+    for pod in pool_pods(&rendered(&sample())) {
+        for name in ["pgctld", "multipooler"] {
+            let probe = container(&pod, name).liveness_probe.as_ref().unwrap();
+            assert_eq!(probe.termination_grace_period_seconds, Some(10));
         }
         let memory = pod.volumes.iter().flatten().find(|volume| volume.name == "shared-memory").unwrap();
         assert!(memory.empty_dir.as_ref().unwrap().size_limit.is_some());
@@ -312,11 +326,9 @@ fn only_one_orchestrator_runs_during_startup() {
     let manifests = rendered(&sample());
     let mut orch: MultiOrch = all("MultiOrch", &manifests).remove(0);
     orch.spec.replicas = 2;
-    let replicas = |orch: &MultiOrch| {
-        let built = orch.build(&Environment::default());
-        built.iter().map(|set| set.body["spec"]["replicas"].as_i64().unwrap()).collect::<Vec<_>>()
-    };
-    let template = |orch: &MultiOrch| orch.build(&Environment::default())[0].pod_template().cloned();
+    let sets = |orch: &MultiOrch| stateful_sets(&orch.build(&Environment::default())).into_iter();
+    let replicas = |orch: &MultiOrch| sets(orch).filter_map(|set| set.spec?.replicas).collect::<Vec<_>>();
+    let template = |orch: &MultiOrch| sets(orch).next().unwrap().spec.unwrap().template;
     assert_eq!(replicas(&orch), [2, 2]);
     let before = template(&orch);
     orch.spec.bring_up_cell = Some(orch.spec.cells[1].name.clone());
@@ -348,11 +360,8 @@ fn poolers_register_with_a_stable_dns_name() {
 
 #[test]
 fn reads_from_standbys_have_their_own_port() {
-    for (revision, reads, expected) in
-        [(3, None, None), (3, Some(true), Some(5433)), (4, None, Some(5433)), (4, Some(false), None)]
-    {
+    for (reads, expected) in [(Some(true), Some(5433)), (None, Some(5433)), (Some(false), None)] {
         let mut cluster = sample();
-        cluster.spec.workload_revision = Some(revision);
         for cell in &mut cluster.spec.cells.templates {
             let service = GatewayService { reads, ..GatewayService::default() };
             cell.spec.multi_gateway.get_or_insert_default().service = Some(service);
@@ -364,13 +373,13 @@ fn reads_from_standbys_have_their_own_port() {
         let ports: Vec<_> = ports.map(|port| (port.port, port.target_port)).collect();
         let port = expected.map(|port| (port, Some(IntOrString::Int(15434))));
         let of_both_cells: Vec<_> = [port.clone(), port].into_iter().flatten().collect();
-        assert_eq!(ports, of_both_cells, "{revision} {reads:?}");
+        assert_eq!(ports, of_both_cells, "{reads:?}");
         let mut gateways = multigres(&manifests);
         gateways.retain(|container| container.name == "multigateway");
         for gateway in gateways {
-            assert_eq!(arg(&gateway, "pg-replica-port"), expected.map(|_| "15434"), "{revision} {reads:?}");
+            assert_eq!(arg(&gateway, "pg-replica-port"), expected.map(|_| "15434"), "{reads:?}");
             let is_declared = gateway.ports.iter().flatten().any(|port| port.container_port == 15434);
-            assert_eq!(is_declared, expected.is_some(), "{revision} {reads:?}");
+            assert_eq!(is_declared, expected.is_some(), "{reads:?}");
         }
     }
 }
@@ -466,15 +475,14 @@ fn pod_templates_contain_digests_only_of_changed_secrets() {
     assert_eq!(built(&cell, &shard), before);
 
     let renewed = ReadSecret { renewed: Some("2".to_owned()), ..read };
-    cell.status.get_or_insert_default().certificate = Some(renewed.clone());
-    let status = shard.status.get_or_insert_default();
-    status.bucket_credentials = Some(renewed);
-    status.password_version = Some("3".to_owned());
-    let annotations = |template: PodTemplateSpec| template.metadata.unwrap().annotations.unwrap();
-    let added: Vec<StringMap> = built(&cell, &shard).into_iter().map(annotations).collect();
-    let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
-    let of_pool = [pair(pod::renewed::BUCKET, "2"), pair(pod::renewed::PASSWORD, "3")];
-    let mut expected = vec![StringMap::from([pair(pod::renewed::CERTIFICATE, "2")])];
-    expected.resize(before.len(), StringMap::from(of_pool));
-    assert_eq!(added, expected);
+    cell.status.get_or_insert_default().certificate = Some(renewed);
+    shard.status.get_or_insert_default().password_version = Some("3".to_owned());
+    let annotations = |template: &PodTemplateSpec| template.metadata.clone().unwrap().annotations.unwrap();
+    let mut expected: Vec<StringMap> = before.iter().map(annotations).collect();
+    for (index, annotations) in expected.iter_mut().enumerate() {
+        let (name, value) =
+            if index == 0 { (pod::renewed::CERTIFICATE, "2") } else { (pod::renewed::PASSWORD, "3") };
+        annotations.insert(name.to_owned(), value.to_owned());
+    }
+    assert_eq!(built(&cell, &shard).iter().map(annotations).collect::<Vec<_>>(), expected);
 }

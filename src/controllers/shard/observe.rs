@@ -63,7 +63,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     if !handovers.is_under_way {
         backups::check_archive(shard, cx, &roles, is_changing).await;
     }
-    let configuration = Configuration::of(&shard.spec);
+    let configuration = Some(Configuration::of(&shard.spec));
     let Instances { pools, pods, labeled, is_stale, rewritten } =
         Instances::of(shard, cx, manifests, configuration.as_ref());
     let mut state = ShardState {

@@ -62,12 +62,11 @@ async fn are_renewed(cluster: &Cluster, node: &Node) -> anyhow::Result<()> {
     episode.end(cluster).await
 }
 
-/// A shard of two instances is not rolled out before revision 6, except before its certificate expires.
+/// A shard of two instances is rolled out before its certificate expires.
 pub async fn a_pair_outlives_its_certificate(bench: &mut Bench) -> anyhow::Result<()> {
     shorten_lifetime(&bench.report, &bench.node).await?;
     let mut manifest = internal_tls::manifest();
-    let pair = manifest.text.replace("          replica: {replicas: 1}\n", "");
-    manifest.text = pair.replace("\nspec:\n", "\nspec:\n  workloadRevision: 5\n");
+    manifest.text = manifest.text.replace("          replica: {replicas: 1}\n", "");
     create_namespace(&bench.node, manifest.namespace).await?;
     let cluster = Cluster::serving(&bench.node, &bench.report, manifest).await?;
     let before = cluster.see().await?;

@@ -69,7 +69,7 @@ pub async fn a_primary_that_cannot_commit_is_replaced(bench: &mut Bench) -> anyh
     cluster.within(LONGEST_OUTAGE, "Ready names the hang", names_cause).await?;
     let is_replaced = |seen: &Seen| seen.primary().is_some_and(|pod| pod != former);
     let successor = cluster.until("another primary leads", is_replaced).await?;
-    // Before revision 9, an orchestrator that has missed the failure would rewind the successor after 15 s.
+    // An orchestrator that has missed the failure must not rewind the successor meanwhile.
     sleep(Duration::from_secs(20)).await;
     episode.end(cluster).await?;
     ensure!(successor.primary() == Some(&primary(cluster).await?), "the successor was replaced too");

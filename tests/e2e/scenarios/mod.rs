@@ -91,7 +91,6 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
         boundary::NAMESPACE,
         cell_etcd::NAMESPACE,
         disasters::NAMESPACE,
-        elections::NAMESPACE,
         etcd::NAMESPACE,
         external::NAMESPACE,
         further_databases::NAMESPACE,
@@ -100,7 +99,6 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
         internal_tls::NAMESPACE,
         neighbors::NAMESPACE,
         network_policies::NAMESPACE,
-        password::NAMESPACE,
         rollout::NAMESPACE,
         single::NAMESPACE,
         sizes::NAMESPACE,
@@ -203,7 +201,6 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(sizes::switchovers_on_busy_cores_are_measured, "Switchovers on busy cores"),
     soak!(sizes::a_large_busy_database_heals, "A large, busy database on slow storage"),
     soak!(elections::combined_faults_lose_no_write, "Random faults are combined"),
-    scenario!(elections::an_updated_cluster_gets_the_superuser, "A cluster is updated to revision 7"),
     scenario!(clients::clients_reach_postgresql_directly, "Direct access, and long transactions"),
     scenario!(clients::python_clients_work_from_the_secret, "Drivers and ORMs in Python use a Secret"),
     scenario!(direct::the_services_lead_to_their_instances, "The Services of the primary and the standbys"),
@@ -229,7 +226,6 @@ pub const SCENARIOS: &[Scenario] = &[
         password::a_quorum_with_a_wrong_password_recovers,
         "A wrong password for two of three instances"
     ),
-    scenario!(password::older_poolers_need_the_password, "A changed and a wrong password in revision 6"),
     scenario!(password::a_lost_password_is_restored, "The password Secret is deleted"),
     scenario!(
         logins::a_role_writes_while_its_password_changes,
@@ -361,7 +357,6 @@ pub const SCENARIOS: &[Scenario] = &[
         neighbors::each_client_reaches_only_its_database,
         "Two databases fail over under open sessions"
     ),
-    scenario!(neighbors::shared_gateways_are_separated, "Two stored databases get gateways of their own"),
     scenario!(
         rollout::an_exporter_that_never_ran_is_replaced,
         "An exporter whose image never existed is replaced"
@@ -394,7 +389,7 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(slots::a_consumer_follows_the_primary, "A logical slot follows the primary"),
     soak!(handover::two_voters_are_rolled_out, "A shard has two voters"),
     soak!(readers::a_reader_follows_each_primary, "A shard with a reader fails over"),
-    soak!(speed::revisions_are_compared, "The speed of two revisions"),
+    soak!(speed::the_speed_is_measured, "The speed of a small cluster"),
     soak!(parameters::reloads_and_rollouts_are_compared, "The time until a value is in effect"),
     scenario!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
     scenario!(internal_tls::a_cluster_works_with_internal_tls, "TLS between the components"),

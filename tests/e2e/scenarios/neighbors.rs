@@ -1,7 +1,6 @@
 //! Two databases in one cluster.
 
 use std::collections::BTreeMap;
-use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use futures::FutureExt;
@@ -9,13 +8,13 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use kube::api::{Api, ListParams};
 use multigres_crds::labels;
-use multigres_crds::v1alpha1::{MultiShard, SHARED_GATEWAYS, Truth, condition};
+use multigres_crds::v1alpha1::{MultiShard, Truth, condition};
 use testbed::Node;
 use tokio_postgres::{Client, SimpleQueryMessage};
 
 use super::replicas::restarts;
 use crate::bench::{Bench, delete_namespace, two_cells};
-use crate::cluster::{Manifest, PATIENCE, POSTGRES, create_namespace};
+use crate::cluster::{Manifest, PATIENCE, POSTGRES};
 use crate::connection::Connection;
 use crate::idle::{self, until};
 use crate::journal::{Gateway, Journal};
@@ -27,9 +26,6 @@ const ORDERS: &str = "orders_db";
 const READS: u16 = 5433;
 /// Number of further writes that a step waits for.
 const WRITES: i64 = 50;
-/// Runs SQL in the PostgreSQL of a pod, without a gateway.
-const LOCAL_SQL: &str =
-    r#"PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE") psql -h /data/pg_sockets -U postgres -Atc "$1" "$0""#;
 
 /// A database is added and removed without a restart of the other. Sessions stay in their database through failovers
 /// of both, and after the cluster is created again over its volumes with the templates in the other order.
@@ -83,60 +79,6 @@ pub async fn each_client_reaches_only_its_database(bench: &mut Bench) -> anyhow:
     let are_gone = || pods(node, labels::UNIT).map(|pods| pods.ok().filter(BTreeMap::is_empty)).boxed();
     until("the pods of the removed database are gone", are_gone).await?;
     ensure!(pods(node, "").await? == kept, "pods restarted for a removed database");
-    delete_namespace(node, NAMESPACE).await
-}
-
-/// A cluster that was stored with two databases behind its gateways is not Ready. With `defaultDatabase`, the database
-/// that the gateways lead to moves away, and no row is lost.
-pub async fn shared_gateways_are_separated(bench: &mut Bench) -> anyhow::Result<()> {
-    bench.discard_cluster().await?;
-    let (node, report) = (&bench.node, &bench.report);
-    let (client, kubectl) = (node.client(), node.kubectl());
-    let mut stored = manifest(&[USERS, ORDERS], USERS);
-    stored.text = stored.text.replacen("\nspec:\n", "\nspec:\n  workloadRevision: 5\n", 1);
-    create_namespace(node, NAMESPACE).await?;
-    // Admission would store `defaultDatabase`.
-    kubectl.must(["label", "namespace", NAMESPACE, "multigres.com/admission=disabled"]).await?;
-    let is_bypassed = || async {
-        let dry_run =
-            ["apply", "--dry-run=server", "--output=jsonpath={.spec.databases.defaultDatabase}", "-f", "-"];
-        kubectl.must_with_stdin(dry_run, &stored.text).await.ok().filter(|default| default.trim().is_empty())
-    };
-    until("admission is bypassed", || is_bypassed().boxed()).await?;
-    kubectl.must_with_stdin(["apply", "-f", "-"], &stored.text).await?;
-    for database in [USERS, ORDERS] {
-        let sql = format!("create table kept as select '{database}' as origin from generate_series(1, 100)");
-        let pod = primary(node, database, "").await?;
-        kubectl
-            .must([
-                "-n", NAMESPACE, "exec", &pod, "-c", "pgctld", "--", "sh", "-c", LOCAL_SQL, database, &sql,
-            ])
-            .await?;
-    }
-    kubectl.must(["label", "namespace", NAMESPACE, "multigres.com/admission-"]).await?;
-    // The gateways lead to the primary with the highest term.
-    fail_over(node, ORDERS).await?;
-    let status = until("the status is current", || idle::status(&client, &stored).boxed()).await?;
-    let ready = condition(&status.conditions, "Ready").context("it has no condition Ready")?;
-    ensure!((ready.status.as_str(), ready.reason.as_str()) == ("False", SHARED_GATEWAYS), "{ready:?}");
-    report.note(&ready.message);
-
-    let instances = format!("{}={USERS},{}", labels::DATABASE, labels::POOL);
-    let staying = pods(node, &instances).await?;
-    stored.text =
-        stored.text.replacen("  databases:\n", &format!("  databases:\n    defaultDatabase: {USERS}\n"), 1);
-    let began = Instant::now();
-    apply(bench, &stored).await?;
-    report.time("From defaultDatabase to Ready", began.elapsed());
-    for database in [USERS, ORDERS] {
-        let tenant = Tenant::connect(node, database).await?;
-        let kept =
-            value(&tenant.session(POSTGRES).await?, "select count(*) || ' of ' || min(origin) from kept")
-                .await?;
-        ensure!(kept == format!("100 of {database}"), "{database} has {kept}");
-        tenant.finish().await?;
-    }
-    ensure!(pods(node, &instances).await? == staying, "the instances of the default database restarted");
     delete_namespace(node, NAMESPACE).await
 }
 

@@ -7,7 +7,6 @@ use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use kube::ResourceExt;
-use multigres_crds::revision::{NEWEST, REVISION_7};
 use parking_lot::Mutex;
 
 use super::direct::{login, owner};
@@ -160,27 +159,25 @@ pub async fn half_of_a_change_is_taken_back(bench: &mut Bench) -> anyhow::Result
     episode.end(cluster).await
 }
 
-/// A benchmark: the same change with the newest revision, in turns with the rollout of revision 7.
+/// A benchmark: the change of a parameter that needs a restart, in turns with that of one that is reloaded.
 pub async fn reloads_and_rollouts_are_compared(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
     let mut clusters = Vec::new();
-    for (namespace, revision) in [(handover::NAMESPACE, REVISION_7), (rollout::NAMESPACE, NEWEST)] {
+    for (namespace, name) in [(handover::NAMESPACE, "wal_buffers"), (rollout::NAMESPACE, "work_mem")] {
         let mut manifest = two_cells().within(namespace);
-        let settings = format!(
-            "  workloadRevision: {revision}\n  databases:\n    postgresql: {{parameters: {{work_mem: 10MB}}}}\n"
-        );
+        let settings = format!("  databases:\n    postgresql: {{parameters: {{{name}: 10MB}}}}\n");
         manifest.text = manifest.text.replacen("  databases:\n", &settings, 1);
-        clusters.push((Cluster::online(&bench.node, &bench.report, manifest).await?, Vec::new()));
+        clusters.push((Cluster::online(&bench.node, &bench.report, manifest).await?, name, Vec::new()));
     }
     for size in (10..).take(soak::rounds(2)) {
-        for (cluster, seconds) in &mut clusters {
+        for (cluster, name, seconds) in &mut clusters {
             let began = Instant::now();
-            cluster.change(&[(&format!("work_mem: {size}MB"), &format!("work_mem: {}MB", size + 1))]).await?;
+            cluster.change(&[(&format!("{name}: {size}MB"), &format!("{name}: {}MB", size + 1))]).await?;
             cluster.ready().await?;
             seconds.push(began.elapsed().as_secs_f64());
         }
     }
-    let medians: Vec<f64> = clusters.into_iter().map(|(_, seconds)| median(seconds)).collect();
+    let medians: Vec<f64> = clusters.into_iter().map(|(.., seconds)| median(seconds)).collect();
     let (rolled, reloaded) = (medians[0], medians[1]);
     bench.report.note(&format!("rollout {rolled:.1} s, reload {reloaded:.1} s: {:.2}", reloaded / rolled));
     bench.discard_cluster().await

@@ -7,17 +7,14 @@ use kube::ResourceExt;
 use multigres_crds::v1alpha1::{SecretKeyReference, Truth};
 use testbed::Node;
 
-use super::failover::primary;
 use super::failures::scale_operator;
 use super::handover::switch_in_turns;
 use super::rollout::untouched;
-use crate::bench::{Bench, delete_namespace, two_cells};
+use crate::bench::Bench;
 use crate::cluster::{Cluster, INTERVAL, PATIENCE, Seen};
 use crate::connection::Connection;
 use crate::episode::Episode;
 
-/// Namespace of a cluster of revision 6.
-pub const NAMESPACE: &str = "passwords";
 /// Time in which the operator reacts. It looks at a shard every ten seconds.
 const A_MINUTE: Duration = Duration::from_mins(1);
 
@@ -25,8 +22,6 @@ const A_MINUTE: Duration = Duration::from_mins(1);
 const OTHER: &str = "other";
 const ENCODED: &str = "b3RoZXI=";
 const WRONG: &str = "d3Jvbmc=";
-/// Annotation of pods that were started after a change of the password.
-const VERSION: &str = "multigres.com/password-version";
 
 /// A user changes the password in its Secret. The operator changes it in PostgreSQL and in the connection Secret. No pod is
 /// replaced, and the standbys can log in to the next primary.
@@ -51,27 +46,7 @@ pub async fn a_quorum_with_a_wrong_password_recovers(bench: &mut Bench) -> anyho
     let seen = cluster.see().await?;
     let mut standbys: Vec<String> = seen.pods.iter().map(ResourceExt::name_any).collect();
     standbys.retain(|pod| seen.primary() != Some(pod.as_str()));
-    // While a standby runs, it may be about to stream.
-    lock_out(cluster, node, &standbys, &[Truth::False, Truth::Unknown]).await
-}
-
-/// Before revision 7, poolers log in with the password that they were started with. So a change replaces the pods one at a
-/// time. With a wrong one in the primary and a standby, nobody is elected: each of them may have acknowledged writes.
-pub async fn older_poolers_need_the_password(bench: &mut Bench) -> anyhow::Result<()> {
-    let mut manifest = two_cells().within(NAMESPACE);
-    manifest.text = manifest.text.replacen("\nspec:\n", "\nspec:\n  workloadRevision: 6\n", 1);
-    let cluster = Cluster::online(&bench.node, &bench.report, manifest).await?;
-    let episode = Episode::begin(&cluster, "the superuser's password changed in revision 6");
-    change(&cluster).await?;
-    let replaced = |seen: &Seen| seen.pods.iter().all(|pod| pod.annotations().contains_key(VERSION));
-    cluster.until("all pods were started with the new password", replaced).await?;
-    episode.end(&cluster).await?;
-
-    let standby = cluster.see().await?.standby().context("there is a standby")?;
-    let pods = [standby, primary(&cluster).await?];
-    lock_out(&cluster, &bench.node, &pods, &[Truth::False]).await?;
-    drop(cluster);
-    delete_namespace(&bench.node, NAMESPACE).await
+    lock_out(cluster, node, &standbys).await
 }
 
 /// Changes the password in its Secret, and gives it to the client once the connection Secret has it.
@@ -91,9 +66,9 @@ async fn change(cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Restarts pods with a wrong password while the operator is down. The status must name them, and have one of the values
-/// of `serving`. With the right password, the shard recovers without a lost write.
-async fn lock_out(cluster: &Cluster, node: &Node, pods: &[String], serving: &[Truth]) -> anyhow::Result<()> {
+/// Restarts pods with a wrong password while the operator is down. The status must name them.
+/// With the right password, the shard recovers without a lost write.
+async fn lock_out(cluster: &Cluster, node: &Node, pods: &[String]) -> anyhow::Result<()> {
     let password = Password::of(cluster).await?;
     let episode = Episode::begin(cluster, "two instances restarted with a wrong password").disrupting_all();
     scale_operator(node, &cluster.report, 0).await?;
@@ -102,6 +77,8 @@ async fn lock_out(cluster: &Cluster, node: &Node, pods: &[String], serving: &[Tr
         restart(cluster, pod).await?;
     }
     scale_operator(node, &cluster.report, 2).await?;
+    // While a standby runs, it may be about to stream.
+    let serving = [Truth::False, Truth::Unknown];
     let serves_nothing =
         |seen: &Seen| serving.contains(&seen.database().serving_writes) && names_locked_out_pods(seen, pods);
     cluster.until("the status says that nothing is served, and why", serves_nothing).await?;

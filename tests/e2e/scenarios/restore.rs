@@ -91,18 +91,15 @@ async fn row_range(cluster: &Cluster) -> anyhow::Result<String> {
 }
 
 /// The backups of a restored database are in a bucket. A drill succeeds. After the files of the backup were
-/// damaged, the next drill fails. The database has an older revision, so its primary takes the backup.
+/// damaged, the next drill fails.
 pub async fn a_damaged_backup_is_found(bench: &mut Bench) -> anyhow::Result<()> {
     bench.cluster().await?;
     let (node, report) = (&bench.node, &bench.report);
     let kubectl = node.kubectl();
     serve_buckets(&kubectl, report).await?;
-    let mut manifest = manifest("drilled", "");
-    manifest.text = manifest.text.replace("\nspec:\n", "\nspec:\n  workloadRevision: 2\n");
-    let drilled = Cluster::serving(node, report, manifest).await?;
-    let record = ended(&drilled, &request(&drilled, "of-revision-2", json!({"type": "full"})).await?).await?;
+    let drilled = Cluster::serving(node, report, manifest("drilled", "")).await?;
+    let record = ended(&drilled, &request(&drilled, "drilled", json!({"type": "full"})).await?).await?;
     ensure!(record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete), "{record:?}");
-    ensure!(part(&record)?.from_primary, "not from the primary: {record:?}");
     drills_detect_damage(node, &drilled).await?;
     delete(drilled).await?;
     end_buckets(&kubectl).await

@@ -1,4 +1,4 @@
-//! A benchmark of what users feel: clusters of revision 5, whose pods are those of 2c53765c, in turns with the newest.
+//! A benchmark of what users feel.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use anyhow::ensure;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::ListParams;
-use multigres_crds::revision::{NEWEST, REVISION_5};
 use tokio::time::sleep;
 
 use super::failover::{another_term, primary};
@@ -29,34 +28,27 @@ const FIGURES: [&str; 5] = [
 const IDLE: Duration = Duration::from_secs(30);
 const LOAD: Duration = Duration::from_secs(15);
 
-pub async fn revisions_are_compared(bench: &mut Bench) -> anyhow::Result<()> {
+pub async fn the_speed_is_measured(bench: &mut Bench) -> anyhow::Result<()> {
     bench.discard_cluster().await?;
-    let mut runs = [Vec::new(), Vec::new()];
+    let mut runs = Vec::new();
     for _ in 0..soak::repeats() {
-        for (revision, runs) in [REVISION_5, NEWEST].into_iter().zip(&mut runs) {
-            runs.push(measure(bench, revision).await?);
-            delete_namespace(&bench.node, NAMESPACE).await?;
-        }
+        runs.push(measure(bench).await?);
+        delete_namespace(&bench.node, NAMESPACE).await?;
     }
     for (index, figure) in FIGURES.iter().enumerate() {
-        let [old, new] = runs.each_ref().map(|runs| median(runs.iter().map(|run| run[index]).collect()));
-        bench
-            .report
-            .note(&format!("{figure}: {old:.1} with revision 5, {new:.1} with {NEWEST}: {:.2}", new / old));
+        let value = median(runs.iter().map(|run| run[index]).collect());
+        bench.report.note(&format!("{figure}: {value:.1}"));
     }
     Ok(())
 }
 
-async fn measure(bench: &Bench, revision: i32) -> anyhow::Result<[f64; FIGURES.len()]> {
-    let mut manifest = two_cells().within(NAMESPACE);
-    manifest.text =
-        manifest.text.replacen("\nspec:\n", &format!("\nspec:\n  workloadRevision: {revision}\n"), 1);
-    let cluster = Cluster::online(&bench.node, &bench.report, manifest).await?;
+async fn measure(bench: &Bench) -> anyhow::Result<[f64; FIGURES.len()]> {
+    let cluster = Cluster::online(&bench.node, &bench.report, two_cells().within(NAMESPACE)).await?;
     let pods = cluster.api::<Pod>().list(&ListParams::default()).await?;
     ensure!(pods.iter().all(|pod| restarts(pod) == 0), "a container has crashed while the cluster started");
     let mut pauses = Vec::new();
     for _ in 0..3 {
-        pauses.push(pause(&cluster, revision).await?.as_secs_f64());
+        pauses.push(pause(&cluster).await?.as_secs_f64());
     }
     cluster.report.note(&format!("pauses: {pauses:.1?}"));
     cluster.journal.stop();
@@ -76,16 +68,12 @@ async fn measure(bench: &Bench, revision: i32) -> anyhow::Result<[f64; FIGURES.l
     Ok([cluster.first_write.as_secs_f64(), median(pauses), idle, rate, each])
 }
 
-/// Moves the primary as the operator of a revision does, and returns the time without writes.
-async fn pause(cluster: &Cluster, revision: i32) -> anyhow::Result<Duration> {
+/// Moves the primary, and returns the time without writes.
+async fn pause(cluster: &Cluster) -> anyhow::Result<Duration> {
     let (from, to) = next_turn(cluster).await?;
     let former = Consensus::ask(cluster).await?;
     cluster.journal.mark();
-    if revision == REVISION_5 {
-        cluster.show(&["delete", "pod", &from, "--wait=false"]).await?;
-    } else {
-        request(cluster, &from, &to).await?;
-    }
+    request(cluster, &from, &to).await?;
     another_term(cluster, &former).await?;
     cluster.advance(20).await?;
     cluster.settled().await?;

@@ -28,38 +28,3 @@ fn a_pooler_uses_its_role_unless_the_data_may_lack_it() {
         assert_eq!(run(&script, &command).trim(), expected, "{files}");
     }
 }
-
-/// Replaces date, and a psql that accepts one password.
-const PROGRAMS: &str = r#"date() { echo 125; }
-psql() {
-    case $(cat "$PGPASSFILE") in
-    *:good) return 0 ;;
-    *:down) echo 'Connection refused' >&2 ;;
-    *) echo 'FATAL:  password authentication failed' >&2 ;;
-    esac
-    return 2
-}
-"#;
-
-#[test]
-fn only_an_accepted_password_is_written_for_all_roles() {
-    // libpq ignores a file that others can read.
-    let probe = "echo probed $(find . -name file -perm 600 -exec cut -d : -f 4- {} +) $(ls | grep file.)";
-    let arguments = ["mounted", "file", "5432", "sh", "-c", probe].map(str::to_owned);
-    for (mounted, before, expected) in [
-        ("good", "", "probed *:good"),
-        (r"good\r\n", "", "probed *:good"),
-        ("early", "", "probed own:old file.refused"),
-        ("old", "", "probed own:old file.refused file.wrong"),
-        ("old", "echo '*:*:*:*:old' >file", "probed *:old"),
-        ("down", "", "probed own:old"),
-        ("good", "echo 12 >file.refused", "probed own:old file.refused"),
-        ("good", "echo 11 >file.refused; touch file.wrong", "probed *:good"),
-        ("good", "rm file", "probed"),
-    ] {
-        let files =
-            format!("printf '{mounted}' >mounted; echo '*:*:*:own:old' >file; chmod 600 file; {before}\n");
-        let script = [PROGRAMS, &files, include_str!("../../../pod/frozen/pooler_role/pgpass.sh")].concat();
-        assert_eq!(run(&script, &arguments).trim(), expected, "{mounted} {before}");
-    }
-}

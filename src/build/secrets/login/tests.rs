@@ -17,21 +17,13 @@ fn secrets(changes: &Value, password: Option<&str>) -> (Keys, Keys) {
 }
 
 #[test]
-fn the_jdbc_uri_of_a_gateway_selects_the_simple_protocol_from_revision_6_on() {
-    for (revision, end) in [(5, "&sslmode=prefer"), (6, "&sslmode=prefer&preferQueryMode=simple")] {
-        let (role, _) = secrets(&json!({"pods": {"workloadRevision": revision}}), None);
-        assert!(role["jdbcUri"].ends_with(end), "{revision}");
-    }
-}
-
-#[test]
 fn connection_secrets_contain_valid_connection_strings() {
     let (role, superuser) = secrets(&json!({"databaseRecord": {"tls": true}}), Some(r"p@s:s\w/"));
     for (key, expected) in [
         ("uri", "postgresql://app:p%40s%3As%5Cw%2F@h.ns.svc:5432/orders?sslmode=require"),
         (
             "jdbcUri",
-            "jdbc:postgresql://h.ns.svc:5432/orders?user=app&password=p%40s%3As%5Cw%2F&sslmode=require",
+            "jdbc:postgresql://h.ns.svc:5432/orders?user=app&password=p%40s%3As%5Cw%2F&sslmode=require&preferQueryMode=simple",
         ),
         ("pgpass", "h.ns.svc:5432:orders:app:p@s\\:s\\\\w/\n"),
         ("password", r"p@s:s\w/"),
@@ -48,7 +40,10 @@ fn connection_secrets_contain_valid_connection_strings() {
     let (role, superuser) = secrets(&json!({"databaseRecord": {"readsPort": 5433}}), None);
     assert_eq!(role["uri"], "postgresql://app@h.ns.svc:5432/orders?sslmode=prefer");
     assert_eq!(role["uri_ro"], "postgresql://app@h.ns.svc:5433/orders?sslmode=prefer");
-    assert_eq!(role["jdbcUri"], "jdbc:postgresql://h.ns.svc:5432/orders?user=app&sslmode=prefer");
+    assert_eq!(
+        role["jdbcUri"],
+        "jdbc:postgresql://h.ns.svc:5432/orders?user=app&sslmode=prefer&preferQueryMode=simple"
+    );
     assert!(!role.contains_key("password") && !role.contains_key("pgpass"));
     assert_eq!(superuser["uri"], "postgresql://postgres@h.ns.svc:5432/orders?sslmode=prefer");
     assert_eq!(superuser["uri_ro"], "postgresql://postgres@h.ns.svc:5433/orders?sslmode=prefer");
@@ -56,7 +51,7 @@ fn connection_secrets_contain_valid_connection_strings() {
 
 #[test]
 fn a_direct_secret_leads_to_the_services_and_also_names_the_gateway() {
-    let spec = json!({"connection": "Direct", "pods": {"workloadRevision": 7}, "databaseRecord": {"readsPort": 5433}});
+    let spec = json!({"connection": "Direct", "databaseRecord": {"readsPort": 5433}});
     let (role, superuser) = secrets(&spec, None);
     for (key, expected) in [
         ("host", "c-orders-default-0-inf-primary.ns.svc"),
@@ -76,15 +71,15 @@ fn a_direct_secret_leads_to_the_services_and_also_names_the_gateway() {
 }
 
 #[test]
-fn a_stored_secret_keeps_its_values_in_revision_7_and_beside_a_direct_role() {
-    let of = |revision: i32, roles: Value| {
-        let spec = json!({"directAccess": {}, "pods": {"workloadRevision": revision}, "databaseRecord": {"roles": roles}});
+fn a_stored_secret_keeps_its_values_beside_a_direct_role() {
+    let of = |roles: Value| {
+        let spec = json!({"directAccess": {}, "databaseRecord": {"roles": roles}});
         secrets(&spec, Some("secret"))
     };
-    let stored = of(6, json!([]));
+    let stored = of(json!([]));
     assert!(stored.0["uri_direct"].ends_with("/orders?sslmode=prefer&target_session_attrs=read-write"));
     assert!(stored.0["jdbcUriDirect"].ends_with("=secret&sslmode=prefer&targetServerType=primary"));
-    assert_eq!(of(7, json!([{"name": "other", "access": "owner", "connection": "Direct"}])), stored);
+    assert_eq!(of(json!([{"name": "other", "access": "owner", "connection": "Direct"}])), stored);
 }
 
 #[test]

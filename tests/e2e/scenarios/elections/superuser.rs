@@ -1,4 +1,4 @@
-//! From revision 7, the poolers have a superuser of their own.
+//! The poolers have a superuser of their own.
 
 use std::time::Duration;
 
@@ -10,11 +10,8 @@ use multigres_planner::logins::POOLER;
 use tokio::time::sleep;
 
 use super::faults::{Trial, Voter};
-use crate::bench::{Bench, delete_namespace, two_cells};
+use crate::bench::Bench;
 use crate::cluster::Cluster;
-use crate::scenarios::upgrade::change_revision;
-
-pub const NAMESPACE: &str = "own-superuser";
 
 pub async fn poolers_have_their_own_superuser(bench: &mut Bench) -> anyhow::Result<()> {
     let trial = Trial::begin(bench, "clients of postgres fill their pool").await?;
@@ -44,16 +41,6 @@ async fn busy_clients_stop_no_heartbeat(trial: &Trial<'_>) -> anyhow::Result<()>
         "the pool was not full, or the heartbeat has stopped: {waiting}"
     );
     Ok(())
-}
-
-pub async fn an_updated_cluster_gets_the_superuser(bench: &mut Bench) -> anyhow::Result<()> {
-    let mut manifest = two_cells().within(NAMESPACE);
-    manifest.text = manifest.text.replacen("\nspec:\n", "\nspec:\n  workloadRevision: 6\n", 1);
-    let mut cluster = Cluster::online(&bench.node, &bench.report, manifest).await?;
-    change_revision(&mut cluster, ("workloadRevision: 6", "workloadRevision: 7")).await?;
-    each_pooler_uses_it(&cluster).await?;
-    drop(cluster);
-    delete_namespace(&bench.node, NAMESPACE).await
 }
 
 async fn each_pooler_uses_it(cluster: &Cluster) -> anyhow::Result<()> {
