@@ -144,12 +144,13 @@ image: ## Build the image with docker or buildah. IMAGE=name:tag sets its name, 
 image-test: real-nodes testbed-real ## Build the image without registries, and install the chart with it on a real node; PROFILE=dev is faster
 	tests/image/image.sh
 
-generate: ## Regenerate the committed files: messages, the chart, the CRDs, deploy/install.yaml and kustomize/, generated docs, the fuzz corpus
+generate: ## Regenerate the committed files: messages, the chart, the CRDs, deploy/install.yaml and kustomize/, generated docs, the snapshot of the interfaces, the fuzz corpus
 	UPDATE=1 $(CARGO_TEST) --test generated
 	UPDATE=1 $(CARGO_TEST) --lib generated_definitions
 	UPDATE=1 $(CARGO_TEST) --test offline the_reference_is_up_to_date
 	UPDATE=1 $(CARGO_TEST) --lib metrics::tests::the_documentation
 	UPDATE=1 $(CARGO_TEST) --test offline generated_files
+	UPDATE=1 $(CARGO_TEST) --test offline the_snapshot_of_the_interfaces
 	UPDATE=1 $(CARGO_TEST) --test integration documentation
 	UPDATE=1 $(CARGO_TEST) --test replay generated_entries
 

@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use super::markdown::{Page, pages, read, repository};
+use multigres_webhooks::rules::{GUARDS, RULES, WARNINGS};
+
+use super::markdown::{Page, pages, product_files, read, repository};
 
 /// True if a relative link of a page leads to a file, and to an anchor in it if it names one.
 fn works(page: &Path, link: &str) -> bool {
@@ -33,4 +35,28 @@ fn the_readme_links_every_page_of_the_manual() {
     let mut missing = pages();
     missing.retain(|page| page.starts_with("docs") && !readme.links().any(|link| Path::new(link) == page));
     assert!(missing.is_empty(), "add these to a table of README.md: {missing:#?}");
+}
+
+/// The links to the manual in a text: `docs/PAGE.md`, with or without an anchor.
+fn links_to_the_manual(text: &str) -> Vec<String> {
+    let text = text.replace("{MANUAL}", "docs/");
+    let is_end = |letter: char| !(letter.is_ascii_alphanumeric() || "/-_.#".contains(letter));
+    let paths = text.split("docs/").skip(1).filter_map(|rest| rest.split(is_end).next());
+    let paths = paths.map(|path| path.trim_end_matches(['.', '#'])).filter(|path| path.contains(".md"));
+    paths.map(|path| format!("docs/{path}")).collect()
+}
+
+/// These links are in messages, descriptions of fields, alerts and reports.
+#[test]
+fn the_links_of_the_program_and_the_chart_work() {
+    let mut links = Vec::new();
+    for file in ["rs", "sh", "pl", "sql", "yaml", "json", "txt"].into_iter().flat_map(product_files) {
+        let found = links_to_the_manual(&read(&file));
+        links.extend(found.into_iter().map(|link| (file.display().to_string(), link)));
+    }
+    assert!(links.iter().any(|(_, link)| link.starts_with("docs/runbooks.md#")));
+    let rules = RULES.iter().chain(WARNINGS).map(|rule| rule.id).chain(GUARDS.iter().map(|guard| guard.id));
+    links.extend(rules.map(|id| (id.to_owned(), format!("docs/admission.md#{}", id.to_lowercase()))));
+    links.retain(|(_, link)| !works(Path::new("README.md"), link));
+    assert!(links.is_empty(), "these links are broken: {links:#?}");
 }

@@ -35,6 +35,13 @@ pub fn files(ending: &str) -> Vec<PathBuf> {
     files
 }
 
+/// Those of [`files`] that belong to no test.
+pub fn product_files(ending: &str) -> Vec<PathBuf> {
+    let mut files = files(ending);
+    files.retain(|file| file.with_extension("").iter().all(|part| part != "tests"));
+    files
+}
+
 /// A fenced code block.
 pub struct Block {
     /// The words after the opening fence.
