@@ -6,10 +6,8 @@ pub const ETCD_IMAGE: &str = "gcr.io/etcd-development/etcd:v3.6.6";
 pub const MULTIGRES_IMAGE: &str = "ghcr.io/multigres/multigres:v0.1.0";
 /// Image with PostgreSQL, pgBackRest and pgctld. The last two also run in PostgreSQL images that lack them.
 pub const POSTGRES_IMAGE: &str = "ghcr.io/multigres/pgctld:v0.1.0";
-/// Image of the Prometheus exporter in a stored cluster that names none.
-pub const POSTGRES_EXPORTER_IMAGE: &str = "quay.io/prometheuscommunity/postgres-exporter:v0.15.0";
-/// Image of the Prometheus exporter that is stored in a new cluster. It knows PostgreSQL 17.
-pub const NEW_POSTGRES_EXPORTER_IMAGE: &str = "quay.io/prometheuscommunity/postgres-exporter:v0.19.0";
+/// Image of the Prometheus exporter.
+pub const POSTGRES_EXPORTER_IMAGE: &str = "quay.io/prometheuscommunity/postgres-exporter:v0.19.0";
 
 /// Namespace of the operator.
 pub const OPERATOR_NAMESPACE: &str = "multigres-system";
@@ -36,7 +34,7 @@ pub const FAILBACK_SECONDS: i32 = 300;
 pub const ETCD_STORAGE: &str = "10Gi";
 /// Size of a shard's backup volume, unless the cluster has a `backupVolumeSize`.
 pub const BACKUP_STORAGE: &str = "10Gi";
-/// Time of the daily backup of a new cluster.
+/// Time of the default backup.
 pub const BACKUP_CRON: &str = "0 2 * * *";
 
 /// Number of full backups to keep, which is also Multigres' own default.

@@ -34,7 +34,7 @@ pub const AWAITS_HANDOVER: &str = "multigres.com/awaits-handover";
 pub const POOLER_ROLE: &str = "multigres.com/pooler-role";
 /// Name of the server of a shard's backups, on its pod and on the instances that use it.
 pub const REPOSITORY: &str = "multigres.com/repository";
-/// `true` on the pods of `readOnly` pools, from `workloadRevision` 9 on.
+/// `true` on the pods of `readOnly` pools.
 pub const READ_ONLY: &str = "multigres.com/read-only";
 /// The value of [`COMPONENT`] for that server.
 pub const REPOSITORY_COMPONENT: &str = "repository";

@@ -3,6 +3,9 @@
 //! A child has its format in `pods.workloadRevision`, and a cluster in `status.format`. A child of an earlier format
 //! keeps its spec and its pod templates until the upgrade of its cluster begins.
 
+mod stored;
+
+pub use self::stored::{behind_own_gateways, former_values};
 use crate::kind::ChildKind;
 use crate::v1alpha1::{MultigresCluster, PodSettings};
 

@@ -22,8 +22,8 @@ mod units;
 
 pub use backup_sizes::{gibibytes, kept_full_backups, suitable_size};
 pub use backups::{
-    backup, backup_limit, backup_location, backup_setting, configured_backup_location, default_backup,
-    default_backup_volume, has_backup_server, is_single, unshared_backup_volume,
+    backup, backup_limit, backup_location, backup_schedules, backup_setting, configured_backup_location,
+    default_backup, default_backup_volume, has_backup_server, is_single, unshared_backup_volume,
 };
 pub use children::{
     children, children_without_shards, is_managed, orchestrators_per_cell, retention, section_is_managed,
@@ -34,7 +34,9 @@ pub use connections::{
     OTHER_CONNECTIONS, connection, direct_tls, is_direct, pooled_connections, reserved_connections,
 };
 pub use gateway::{claims_an_address, gateway, gateways_have_budget, reads_port};
-pub use images::{image_name, image_tag, pgctld_image, pooler_image, postgres_image};
+pub use images::{
+    default_pgctld_image, image_name, image_repository, image_tag, pgctld_image, pooler_image, postgres_image,
+};
 pub use objects::{ObjectOrigin, each_child, each_object};
 pub use parameters::{
     LIMITS, Limit, MAX_CONNECTIONS, MAX_LOCKS, MAX_WAL_SENDERS, listed_name, log_sizes, parameters, sizing,
@@ -46,6 +48,4 @@ pub use pools::{
     table_groups,
 };
 pub use topology::{CellEtcd, cell_etcds, cell_root, global_endpoints, global_topology, internal_tls};
-pub use units::{
-    UnitSource, behind_own_gateways, default_database, has_default_shard, is_unit, unit_count, units,
-};
+pub use units::{UnitSource, default_database, has_default_shard, is_unit, unit_count, units};

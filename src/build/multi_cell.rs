@@ -48,14 +48,13 @@ impl Build for MultiCell {
             env,
             client_ports(spec),
         );
-        let budget =
-            gateways_have_budget(spec.pods.workload_revision, spec.placement.as_deref()).then(|| {
-                Manifest::new(&one_may_be_missing(
-                    metadata.clone(),
-                    labels.selector(),
-                    spec.multi_gateway.replicas,
-                ))
-            });
+        let budget = gateways_have_budget(spec.placement.as_deref()).then(|| {
+            Manifest::new(&one_may_be_missing(
+                metadata.clone(),
+                labels.selector(),
+                spec.multi_gateway.replicas,
+            ))
+        });
         let service = gateway_service(self, metadata, &labels);
         policy.into_iter().chain(budget).chain([Manifest::new(&service), gateways(self)]).collect()
     }

@@ -5,7 +5,8 @@ use std::collections::{HashMap, HashSet};
 use kube::ResourceExt;
 use kube::core::object::HasSpec;
 use multigres_crds::kind::ChildKind;
-use multigres_crds::resolve::{self, Children, behind_own_gateways, section_is_managed};
+use multigres_crds::migration::behind_own_gateways;
+use multigres_crds::resolve::{self, Children, section_is_managed};
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster};
 
 /// The children before and after an update, without most of those that stay the same.

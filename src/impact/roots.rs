@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use multigres_crds::kind::ChildKind;
-use multigres_crds::resolve::{self, Children, behind_own_gateways, cell_etcds, section_is_managed};
+use multigres_crds::migration::behind_own_gateways;
+use multigres_crds::resolve::{self, Children, cell_etcds, section_is_managed};
 use multigres_crds::v1alpha1::{DatabaseTemplateSpec, MultiShard, MultigresCluster, ServiceType};
 
 use super::{Consequence, Disruption};

@@ -112,7 +112,7 @@ fn the_page_about_production_lists_all_default_images() {
         defaults::ETCD_IMAGE,
         defaults::MULTIGRES_IMAGE,
         defaults::POSTGRES_IMAGE,
-        defaults::NEW_POSTGRES_EXPORTER_IMAGE,
+        defaults::POSTGRES_EXPORTER_IMAGE,
     ] {
         assert!(read(PRODUCTION).contains(&format!("\n| `{image}` | ")), "{image}");
     }

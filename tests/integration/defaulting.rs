@@ -32,7 +32,7 @@ fn etcd() -> Value {
 fn images() -> Value {
     json!({
         "postgres": defaults::POSTGRES_IMAGE, "pgctld": defaults::POSTGRES_IMAGE,
-        "multiPooler": defaults::MULTIGRES_IMAGE, "postgresExporter": defaults::NEW_POSTGRES_EXPORTER_IMAGE,
+        "multiPooler": defaults::MULTIGRES_IMAGE, "postgresExporter": defaults::POSTGRES_EXPORTER_IMAGE,
     })
 }
 
@@ -90,7 +90,7 @@ const SHAPES: &[Shape] = &[
                 "/globalTopoServer/managed": true, "/globalTopoServer/managedSpec": etcd(),
                 "/databases/images/postgres": defaults::POSTGRES_IMAGE,
                 "/databases/images/pgctld": defaults::POSTGRES_IMAGE,
-                "/databases/images/postgresExporter": defaults::NEW_POSTGRES_EXPORTER_IMAGE,
+                "/databases/images/postgresExporter": defaults::POSTGRES_EXPORTER_IMAGE,
                 "/databases/postgresql": sizing(),
                 "/databases/connection": "Direct",
                 "/databases/ownersActAs": "Themselves", "/databases/backupServer": true,

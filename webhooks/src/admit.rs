@@ -175,8 +175,12 @@ fn decide(phase: Phase, request: &Request<'_>, admission: &Admission) -> Verdict
         (_, Kind::Cluster, Operation::Update) if request.keeps_spec() => {
             cluster::metadata(phase, &request.parts())
         }
-        (Phase::Mutate, Kind::Cluster, _) => cluster::mutate(request, admission),
-        (Phase::Validate, Kind::Cluster, _) => cluster::validate(request, admission),
+        (Phase::Mutate, Kind::Cluster, _) => {
+            cluster::migrated(request, |request| cluster::mutate(request, admission))
+        }
+        (Phase::Validate, Kind::Cluster, _) => {
+            cluster::migrated(request, |request| cluster::validate(request, admission))
+        }
     }
 }
 

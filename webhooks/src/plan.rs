@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 
 /// Fields whose stored default depends on the release that has created the cluster, or on its spec at that time. A
 /// manifest does not show their old value, so only the new one counts.
-const STORED: [&str; 19] = [
+const STORED: [&str; 18] = [
     "/admin/spec/image",
     "/backup/retention/full",
     "/backup/schedules",
@@ -27,7 +27,6 @@ const STORED: [&str; 19] = [
     "/globalTopoServer/managedSpec/image",
     "/networkPolicy/enabled",
     "/orchestrator/spec/image",
-    "/workloadRevision",
 ];
 
 /// The id of the plan that leads from one spec to another, both with their defaults. A plan that deletes volumes has another id
@@ -37,6 +36,8 @@ pub fn id(old: &MultigresClusterSpec, new: &MultigresClusterSpec, deletes_volume
     let [old, new] = specs.each_ref().map(|spec| {
         let mut fields = BTreeMap::new();
         add_fields(spec, String::new(), &mut fields);
+        // This field has no effect.
+        fields.remove("/workloadRevision");
         fields
     });
     let mut digest = Sha256::new();
@@ -108,6 +109,7 @@ mod tests {
         let cells = edit("/spec/cells", "/templates", json!([{"name": "b"}, {"name": "a"}]));
         let protected = edit("/spec", "/deletionProtection", json!(true));
         assert_eq!(between(std::slice::from_ref(&protected), &[replicas(1), cells]), base);
+        assert_eq!(between(&[], &[replicas(1), edit("/spec", "/workloadRevision", json!(5))]), base);
         assert_ne!(between(&[replicas(3)], &[replicas(1)]), base);
         assert_ne!(between(&[], &[replicas(0)]), base);
         assert_ne!(between(&[], &[replicas(1), protected]), base);
@@ -125,7 +127,6 @@ mod tests {
             replicas(1),
             edit("/spec/databases", "/images", images),
             edit("/spec", "/backup", backup),
-            edit("/spec", "/workloadRevision", json!(5)),
             edit("/spec", "/networkPolicy", json!({"enabled": false})),
             edit("/spec/databases", "/backupVolumeSize", json!("9Ti")),
             edit("/spec/databases", "/replaceLostInstances", json!(false)),

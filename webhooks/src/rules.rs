@@ -74,7 +74,6 @@ mod unpausing;
 mod volumes;
 mod ways;
 mod window_slips;
-mod workload_revision;
 
 pub use self::parameters::is_reloadable;
 use multigres_crds::v1alpha1::MultigresClusterSpec;
@@ -150,7 +149,6 @@ pub const RULES: &[Rule] = &[
     backups::C21,
     reserved_labels::C22,
     kubernetes::C23,
-    workload_revision::C24,
     storage::C25,
     topology::C26,
     topology::C27,
@@ -180,7 +178,6 @@ pub const RULES: &[Rule] = &[
     immutable::U14,
     etcd_version::U15,
     default_database::U16,
-    shared_gateways::U17,
     units::U18,
     primaries::U19,
     immutable::U20,
@@ -254,7 +251,6 @@ pub const WARNINGS: &[Rule] = &[
     extensions::W47,
     multigres_version::W37,
     connections::W43,
-    workload_revision::W46,
     priorities::W28,
     schedules::B04,
     restores::W21,
@@ -267,14 +263,12 @@ pub const WARNINGS: &[Rule] = &[
     resources::W20,
     schedules::B06,
     schedules::B08,
-    schedules::B09,
     schedule_slips::B10,
     window_slips::W48,
     ignored_settings::W04,
     connections::W44,
     renames::W12,
     manifests::W52,
-    workload_revision::W18,
     standalone::W17,
     availability::W24,
     shared_gateways::W05,
@@ -292,25 +286,24 @@ pub const WARNINGS: &[Rule] = &[
     postgres_sizes::P06,
     images::W03,
     images::W02,
-    availability::W07,
     availability::W08,
     availability::W09,
     survival::W36,
     survival::W35,
 ];
 
-/// The warnings about danger to data, which each update repeats. W05 has the same cause as W23, and only updates get it.
-pub(crate) const DANGERS: [&str; 9] = [
+/// The warnings about danger to data, which each update repeats.
+pub(crate) const DANGERS: [&str; 6] = [
     forced_syncs::W50.id,
     connections::W43.id,
-    workload_revision::W46.id,
     shared_gateways::W23.id,
-    shared_gateways::W05.id,
     parameters::W31.id,
     schedules::B06.id,
     schedules::B08.id,
-    schedules::B09.id,
 ];
+
+/// Ids that no rule has any more, and that manifests may still acknowledge. No new rule may get one of them.
+pub(crate) const RETIRED: [&str; 6] = ["B09", "C24", "U17", "W07", "W18", "W46"];
 
 /// The ids of the rules that the annotation of an object names.
 pub(crate) fn acknowledged(metadata: &ObjectMeta) -> impl Iterator<Item = &str> {

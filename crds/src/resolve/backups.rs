@@ -7,7 +7,8 @@ use super::default_values;
 use super::pools::table_groups;
 use crate::quantity::Quantity;
 use crate::v1alpha1::{
-    AccessMode, Backup, DatabaseTemplateSpec, FilesystemBackup, MultigresClusterSpec, VolumeClaimTemplate,
+    AccessMode, Backup, BackupSchedule, DatabaseTemplateSpec, FilesystemBackup, MultigresClusterSpec,
+    VolumeClaimTemplate,
 };
 
 /// The backup settings of a database. The location is inherited as a whole, and the others separately.
@@ -26,7 +27,7 @@ pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> B
     Backup {
         filesystem,
         s3,
-        schedules: backup_setting(spec, database, |backup| backup.schedules.as_ref()).cloned(),
+        schedules: Some(backup_schedules(spec, database).to_vec()),
         retention: backup_setting(spec, database, |backup| backup.retention.as_ref()).copied(),
         drill: backup_setting(spec, database, |backup| backup.drill.as_ref()).cloned(),
         if_exists: backup_setting(spec, database, |backup| backup.if_exists.as_ref()).copied(),
@@ -36,9 +37,18 @@ pub fn backup(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> B
     }
 }
 
+/// The schedules of a database: its own, those of all databases, or a daily full backup.
+pub fn backup_schedules<'a>(
+    spec: &'a MultigresClusterSpec,
+    database: &'a DatabaseTemplateSpec,
+) -> &'a [BackupSchedule] {
+    static DEFAULT: LazyLock<Vec<BackupSchedule>> = LazyLock::new(default_values::backup_schedules);
+    backup_setting(spec, database, |backup| backup.schedules.as_ref()).unwrap_or_else(|| &DEFAULT)
+}
+
 /// True if a pod serves the backup volume of each shard of a database.
 pub fn has_backup_server(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> bool {
-    let by_default = || spec.databases.as_ref().is_some_and(|it| it.backup_server == Some(true));
+    let by_default = || spec.databases.as_ref().and_then(|it| it.backup_server).unwrap_or(true);
     !is_single(database)
         && configured_backup_location(spec, database).map_or_else(by_default, Backup::is_served)
 }
@@ -91,15 +101,15 @@ pub fn default_backup_volume(spec: &MultigresClusterSpec) -> VolumeClaimTemplate
 
 /// The size up to which the default backup volume of a database grows with `backupVolumeFollowsData`.
 pub fn backup_limit(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Option<Quantity> {
-    spec.databases.as_ref().filter(|it| it.backup_volume_follows_data == Some(true))?;
+    spec.databases
+        .as_ref()
+        .filter(|it| it.backup_volume_follows_data.unwrap_or(it.backup_volume_size.is_none()))?;
     let groups = table_groups(database);
     let claims = groups.iter().flat_map(|it| &it.pools).filter_map(|it| it.fields.data_volume_claim_template);
     let sizes = claims.flat_map(|claim| [&claim.resources.requests.storage, &claim.grow_up_to]);
     let data = sizes.flatten().filter_map(Quantity::value).max()?;
-    let schedules = backup_setting(spec, database, |backup| backup.schedules.as_ref());
     let retention = backup_setting(spec, database, |backup| backup.retention.as_ref());
-    let kept =
-        kept_full_backups(schedules.map_or(&[], Vec::as_slice), retention.copied().unwrap_or_default());
+    let kept = kept_full_backups(backup_schedules(spec, database), retention.copied().unwrap_or_default());
     let compression = backup_setting(spec, database, |backup| backup.compression.as_ref());
     Some(Quantity::from(&*gibibytes(suitable_size(data, kept, compression.copied()))))
 }
@@ -166,15 +176,30 @@ mod tests {
     }
 
     #[test]
+    fn the_default_volume_follows_the_data_unless_it_has_a_size() {
+        for (size, expected) in [(None, Some("267Gi")), (Some("27Gi"), None)] {
+            let templates = json!([{"name": "app", "spec": {"storage": "100Gi"}}]);
+            let spec = json!({"databases": {"backupVolumeSize": size, "templates": templates}});
+            let spec: MultigresClusterSpec = serde_json::from_value(spec).unwrap();
+            assert_eq!(
+                backup_limit(&spec, &spec.database("app").unwrap().spec),
+                expected.map(Quantity::from)
+            );
+        }
+    }
+
+    #[test]
     fn a_database_inherits_backup_settings_that_it_omits() {
         let daily = json!([{"name": "daily", "type": "full", "cron": "0 2 * * *"}]);
         let drill = json!({"cron": "0 5 * * 0"});
-        let default = serde_json::to_value(default_backup()).unwrap()["filesystem"].clone();
-        for (shared, own, expected) in [
-            // These results must never change for existing manifests.
+        let volume =
+            |mode: &str| json!({"accessModes": [mode], "resources": {"requests": {"storage": "10Gi"}}});
+        let default = json!({"volumeClaimTemplate": volume("ReadWriteOnce"), "server": true});
+        let shared = json!({"volumeClaimTemplate": volume("ReadWriteMany")});
+        for (shared, own, mut expected) in [
             (json!(null), json!(null), json!({"filesystem": default})),
             (json!({"s3": bucket("a")}), json!(null), json!({"s3": bucket("a")})),
-            (json!({"s3": bucket("a")}), json!({"filesystem": default}), json!({"filesystem": default})),
+            (json!({"s3": bucket("a")}), json!({"filesystem": shared}), json!({"filesystem": shared})),
             (json!({"s3": bucket("a")}), json!({"s3": bucket("b")}), json!({"s3": bucket("b")})),
             // The other settings are inherited independently of the location, each as a whole.
             (
@@ -194,6 +219,9 @@ mod tests {
                 json!({"s3": bucket("b"), "compression": "lz4"}),
             ),
         ] {
+            if expected["schedules"].is_null() {
+                expected["schedules"] = daily.clone();
+            }
             assert_eq!(resolved(&shared, &own), expected, "{shared} {own}");
         }
     }

@@ -9,10 +9,9 @@ use super::gateway::{gateway, reads_port};
 use super::observability::pod_observability;
 use super::placement::placement;
 use super::topology::{CellEtcd, cell_etcds, cell_root, global_topology, internal_tls, managed_etcd};
-use super::units::{UnitSource, in_root, is_own_root_empty, own_databases, reader_cells, units};
+use super::units::{UnitSource, in_root, is_own_root_empty, own_database, reader_cells, units};
 use crate::kind::ChildKind;
 use crate::labels::{Component, Labels};
-use crate::revision::{Addition, Feature};
 use crate::v1alpha1::*;
 use crate::{address, defaults, migration, names};
 
@@ -82,11 +81,8 @@ pub fn is_managed(flag: Option<bool>) -> bool {
 /// Number of orchestrators of a topology root in each cell.
 pub fn orchestrators_per_cell(spec: &MultigresClusterSpec) -> i32 {
     let written = spec.orchestrator.as_ref().and_then(|section| section.spec.as_ref()?.replicas);
-    let is_light = Addition::ONE_ORCHESTRATOR.is_in(spec.workload_revision)
-        && spec.databases.as_ref().is_some_and(|it| it.only_needed_components == Some(true));
-    let has_spare = spec.cells.templates.len() == 1
-        && Feature::SpareOrchestrator.is_in(spec.workload_revision)
-        && !is_light;
+    let is_light = spec.databases.as_ref().is_some_and(|it| it.only_needed_components == Some(true));
+    let has_spare = spec.cells.templates.len() == 1 && !is_light;
     written.unwrap_or(if has_spare { defaults::SINGLE_CELL_ORCH_REPLICAS } else { defaults::ORCH_REPLICAS })
 }
 
@@ -114,7 +110,11 @@ impl<'a> ChildResolver<'a> {
                 assigned_user_ids: spec.assigned_user_ids.filter(|is_assigned| *is_assigned),
                 restarted_at: spec.restarted_at.clone(),
                 workload_revision: Some(migration::FORMAT),
-                network_policy: spec.network_policy.clone().filter(|policy| policy.enabled == Some(true)),
+                network_policy: spec.has_network_policies().then(|| {
+                    let clients =
+                        spec.network_policy.as_ref().map_or_default(|policy| policy.clients.clone());
+                    Box::new(NetworkPolicySettings { enabled: Some(true), clients })
+                }),
                 observability: pod_observability(spec),
                 internal_tls_secret_ref: internal_tls(cluster),
                 object_labels: spec.object_labels(),
@@ -190,7 +190,7 @@ impl<'a> ChildResolver<'a> {
             placement: placement(template.placement.as_deref(), cell.spec.placement.as_deref()),
         };
         let names = unit.map(|source| source.unit.names(&self.name));
-        let databases = unit.map_or_else(|| own_databases(self.spec), |source| vec![&source.unit.database]);
+        let database = unit.map(|source| source.database).or_else(|| own_database(self.spec));
         let spec = MultiOrchSpec {
             cluster: self.name.clone(),
             unit: unit.map(|source| Box::new(source.unit.clone())),
@@ -201,7 +201,7 @@ impl<'a> ChildResolver<'a> {
             cells: self.spec.cells.templates.iter().map(cell).collect(),
             // The final value. During the startup of a cluster, its controller sets the field.
             bring_up_cell: None,
-            databases: databases.into_iter().cloned().collect(),
+            databases: Vec::from_iter(database.map(|database| database.name.clone())),
             resources: template.resources.clone().unwrap_or_else(default_values::small_resources),
             pod_labels: template.pod_labels.clone(),
             pod_annotations: template.pod_annotations.clone(),

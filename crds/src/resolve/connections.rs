@@ -7,10 +7,10 @@ use crate::v1alpha1::{CellTemplate, Connection, DatabaseTemplateSpec, GatewayTls
 pub const OTHER_CONNECTIONS: i32 = 10;
 
 /// The `connection` that a database has or inherits. One that turns direct access off does not inherit `Direct`.
-pub fn connection(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Option<Connection> {
+pub fn connection(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Connection {
     let is_closed = database.direct_access.is_some_and(|access| access.enabled == Some(false));
     let shared = spec.databases.as_ref().and_then(|databases| databases.connection);
-    database.connection.or(shared.map(|shared| if is_closed { Connection::Gateway } else { shared }))
+    database.connection.or(is_closed.then_some(Connection::Gateway)).or(shared).unwrap_or(Connection::Direct)
 }
 
 /// True if a connection Secret of a database leads to PostgreSQL itself.
@@ -21,9 +21,9 @@ pub fn is_direct(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -
 /// The cell to whose gateways clients connect, and its template. It has the `primary` pool, so that writes stay in one cell.
 pub(super) fn clients_cell<'s, 'g>(
     spec: &'s MultigresClusterSpec,
-    groups: &[TableGroupSource<'g>],
+    group: &TableGroupSource<'g>,
 ) -> (&'g str, Option<&'s CellTemplate>) {
-    let pools = || groups.iter().flat_map(|group| &group.pools);
+    let pools = || group.pools.iter();
     let preferred = pools().find(|pool| matches!(pool.origin, Origin::Primary { .. }));
     let cell = preferred.or_else(|| pools().next()).map_or("", |pool| pool.cell);
     (cell, spec.cells.templates.iter().find(|template| template.name == cell))
@@ -34,7 +34,7 @@ pub fn direct_tls<'s>(
     spec: &'s MultigresClusterSpec,
     group: &TableGroupSource<'_>,
 ) -> Option<&'s GatewayTls> {
-    clients_cell(spec, std::slice::from_ref(group)).1?.spec.multi_gateway.as_ref()?.tls.as_ref()
+    clients_cell(spec, group).1?.spec.multi_gateway.as_ref()?.tls.as_ref()
 }
 
 /// Number of the connections of an instance that its pooler may open.
@@ -58,11 +58,10 @@ mod tests {
     use crate::resolve::{MAX_CONNECTIONS, shards};
     use crate::v1alpha1::MultiShard;
 
-    fn shard(revision: i32, shared: Option<&str>, mut database: Value) -> MultiShard {
+    fn shard(shared: Option<&str>, mut database: Value) -> MultiShard {
         database["pools"] = json!([{"cell": "a", "primary": {}}]);
         let templates = json!([{"name": "db", "spec": database}]);
         let spec = json!({
-            "workloadRevision": revision,
             "globalTopoServer": {"rootPath": "/m"},
             "cells": {"templates": [{"name": "a"}]},
             "databases": {"connection": shared, "postgresql": {"sizing": "Auto"}, "templates": templates},
@@ -76,15 +75,21 @@ mod tests {
         let (gateway, primary) = ("c-multigateway-a.n.svc", "c-db-default-0-inf-primary.n.svc");
         let role = json!({"roles": [{"name": "app", "access": "owner", "connection": "Direct"}]});
         for (shared, database, host, is_direct) in [
-            (None, json!({}), gateway, false),
-            (None, json!({"directAccess": {"enabled": true}, "primaryService": {}}), gateway, false),
-            (None, role, gateway, true),
+            (None, json!({}), primary, true),
+            (None, json!({"directAccess": {"enabled": false}}), gateway, false),
+            (
+                Some("Gateway"),
+                json!({"directAccess": {"enabled": true}, "primaryService": {}}),
+                gateway,
+                false,
+            ),
+            (Some("Gateway"), role, gateway, true),
             (Some("Direct"), json!({}), primary, true),
             (Some("Direct"), json!({"connection": "Gateway"}), gateway, false),
             (Some("Direct"), json!({"directAccess": {"enabled": false}}), gateway, false),
             (Some("Gateway"), json!({"connection": "Direct"}), primary, true),
         ] {
-            let shard = shard(7, shared, database.clone());
+            let shard = shard(shared, database.clone());
             let found = (&*shard.address().unwrap().host, shard.spec.is_direct());
             assert_eq!(found, (host, is_direct), "{shared:?} {database}");
         }
@@ -92,10 +97,8 @@ mod tests {
 
     #[test]
     fn a_full_pooler_leaves_a_hundred_connections_to_direct_clients() {
-        for revision in [1, 6, 7] {
-            let all = MAX_CONNECTIONS.among(&shard(revision, Some("Direct"), json!({})).spec.parameters);
-            assert_eq!(all - pooled_connections(all, true) - reserved_connections(all), 100, "{revision}");
-        }
+        let all = MAX_CONNECTIONS.among(&shard(None, json!({})).spec.parameters);
+        assert_eq!(all - pooled_connections(all, true) - reserved_connections(all), 100);
         for all in 20..=50_000 {
             assert!(pooled_connections(all, true) + reserved_connections(all) <= all, "{all}");
         }

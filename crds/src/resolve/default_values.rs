@@ -38,7 +38,7 @@ pub fn backup_volume() -> VolumeClaimTemplate {
     volume(AccessMode::ReadWriteMany, defaults::BACKUP_STORAGE)
 }
 
-/// Schedules of a new cluster.
+/// Schedules of a database that has none, and inherits none.
 pub fn backup_schedules() -> Vec<BackupSchedule> {
     vec![BackupSchedule {
         name: "daily".to_owned(),

@@ -1,7 +1,6 @@
 //! Resolves a gateway and its Service.
 
 use super::default_values;
-use crate::revision::{FIRST, Feature};
 use crate::v1alpha1::{
     CellTemplate, DatabaseTemplateSpec, Gateway, GatewayService, MultigresClusterSpec, Placement, ServiceType,
 };
@@ -26,10 +25,7 @@ pub fn gateway(
         image: image.unwrap_or_else(|| defaults::MULTIGRES_IMAGE.to_owned()),
         replicas: template.replicas.unwrap_or(defaults::GATEWAY_REPLICAS),
         resources: template.resources.unwrap_or_else(default_values::small_resources),
-        service: gateway_service(
-            template.service.unwrap_or_default(),
-            spec.workload_revision.unwrap_or(FIRST),
-        ),
+        service: gateway_service(template.service.unwrap_or_default()),
         tls: template.tls,
         statement_timeout: template.statement_timeout,
         drain_seconds: template.drain_seconds,
@@ -80,9 +76,9 @@ pub fn claims_an_address(annotation: &str) -> bool {
     ENDINGS.iter().any(|ending| annotation.ends_with(ending))
 }
 
-/// The Service of a gateway with its defaults. A false `reads` is left out, so that older children stay as they are.
-fn gateway_service(service: GatewayService, revision: i32) -> GatewayService {
-    let has_reads = service.reads.unwrap_or(revision >= Feature::ReadPort.since());
+/// The Service of a gateway with its defaults. A false `reads` is left out.
+fn gateway_service(service: GatewayService) -> GatewayService {
+    let has_reads = service.reads.unwrap_or(true);
     GatewayService {
         type_: Some(service.type_.unwrap_or_default()),
         port: Some(service.port.unwrap_or(defaults::GATEWAY_SERVICE_PORT)),
@@ -100,8 +96,8 @@ pub fn reads_port(service: &GatewayService) -> Option<i32> {
 
 /// True if the gateways of a cell have a disruption budget. Those in a given zone have none: it may have only one node,
 /// whose drain would then wait forever.
-pub fn gateways_have_budget(revision: Option<i32>, placement: Option<&Placement>) -> bool {
-    Feature::StatelessBudgets.is_in(revision) && placement.is_none_or(|placement| placement.zone.is_none())
+pub fn gateways_have_budget(placement: Option<&Placement>) -> bool {
+    placement.is_none_or(|placement| placement.zone.is_none())
 }
 
 #[cfg(test)]
@@ -122,19 +118,17 @@ mod tests {
     }
 
     #[test]
-    fn reads_have_their_own_port_since_revision_4() {
-        for (revision, reads, port, expected) in [
-            (3, None, None, None),
-            (3, Some(true), None, Some(5433)),
-            (4, None, None, Some(5433)),
-            (4, Some(false), None, None),
-            (4, None, Some(5433), Some(5432)),
-            (5, None, Some(6432), Some(5433)),
+    fn reads_have_their_own_port() {
+        for (reads, port, expected) in [
+            (None, None, Some(5433)),
+            (Some(false), None, None),
+            (None, Some(5433), Some(5432)),
+            (Some(true), Some(6432), Some(5433)),
         ] {
-            let service = gateway_service(GatewayService { port, reads, ..Default::default() }, revision);
-            assert_eq!(reads_port(&service), expected, "{revision} {reads:?} {port:?}");
-            assert_ne!(service.port, expected, "{revision} {reads:?} {port:?}");
-            assert_ne!(service.reads, Some(false), "older children would change");
+            let service = gateway_service(GatewayService { port, reads, ..Default::default() });
+            assert_eq!(reads_port(&service), expected, "{reads:?} {port:?}");
+            assert_ne!(service.port, expected, "{reads:?} {port:?}");
+            assert_ne!(service.reads, Some(false));
         }
     }
 }

@@ -27,18 +27,26 @@ pub fn pooler_image<'a>(
     pool.fields.multi_pooler.image.or_else(inherited).map_or(defaults::MULTIGRES_IMAGE, String::as_str)
 }
 
-/// The image whose pgctld and pgBackRest run in the PostgreSQL image of a pool. None if no such image is set, or if
-/// the PostgreSQL image has its own programs. Only the name of the image decides, so that a new tag does not change
-/// the result.
+/// The image whose pgctld and pgBackRest run in the PostgreSQL image of a pool. None if that has its own programs.
+/// Only the name of the image decides, so that a new tag does not change the result.
 pub fn pgctld_image<'a>(
     spec: &'a MultigresClusterSpec,
     database: &'a DatabaseTemplateSpec,
     pool: &PoolSource<'a>,
 ) -> Option<&'a str> {
-    let pgctld = image(spec, database, |images| images.pgctld.as_ref())?;
+    let shared = || spec.databases.as_ref()?.images.as_ref()?.postgres.as_deref();
+    let written = image(spec, database, |images| images.pgctld.as_ref());
+    let pgctld = written.map_or_else(|| default_pgctld_image(shared()), String::as_str);
     let postgres = postgres_image(spec, database, pool);
-    let has_its_own = repository(postgres) == repository(pgctld) || image_name(postgres) == PGCTLD;
-    (!has_its_own).then_some(pgctld.as_str())
+    let has_its_own =
+        image_repository(postgres) == image_repository(pgctld) || image_name(postgres) == PGCTLD;
+    (!has_its_own).then_some(pgctld)
+}
+
+/// The default of `images.pgctld`: the PostgreSQL image of all databases, if its name suggests that it has pgctld.
+pub fn default_pgctld_image(postgres: Option<&str>) -> &str {
+    let has_pgctld = |image: &&str| [PGCTLD, "multigres"].iter().any(|name| image_name(image).contains(name));
+    postgres.filter(has_pgctld).unwrap_or(defaults::POSTGRES_IMAGE)
 }
 
 /// An image of a database, or that of all databases.
@@ -53,7 +61,7 @@ pub(super) fn image<'a>(
 
 /// The last part of an image's repository: `postgres` for `docker.io/library/postgres:17.5`.
 pub fn image_name(image: &str) -> &str {
-    let repository = repository(image);
+    let repository = image_repository(image);
     repository.rsplit_once('/').map_or(repository, |(_, name)| name)
 }
 
@@ -63,7 +71,7 @@ pub fn image_tag(image: &str) -> Option<&str> {
 }
 
 /// An image reference without its tag and its digest.
-fn repository(image: &str) -> &str {
+pub fn image_repository(image: &str) -> &str {
     split(image).0
 }
 
@@ -92,7 +100,7 @@ mod tests {
             ("a/b@sha256:00", "a/b", "b", None),
             ("", "", "", None),
         ] {
-            let parts = (repository(image), image_name(image), image_tag(image));
+            let parts = (image_repository(image), image_name(image), image_tag(image));
             assert_eq!(parts, (expected, name, tag), "{image}");
         }
     }
@@ -117,7 +125,8 @@ mod tests {
             ("the default", default, "", "", None),
             ("the proposal", default, "postgres: 'postgres:15.3'", "", ours),
             ("an image of one pool", default, "", "image: 'registry:5000/postgis:17'", ours),
-            ("a stored cluster", "postgres: 'postgres:15.3'", "", "image: 'postgres:15.4'", None),
+            ("no pgctld", "postgres: 'a/b:17'", "", "", Some(defaults::POSTGRES_IMAGE)),
+            ("no pgctld, and a telling name", "postgres: 'a/multigres-pg:17'", "", "", None),
             ("another tag", default, "postgres: 'ghcr.io/multigres/pgctld:v2'", "", None),
             ("a copy in a mirror", default, "", "image: 'mirror/multigres/pgctld:v1'", None),
             ("an own combined image", "postgres: 'a/b:v2', pgctld: 'a/b:v1'", "", "", None),

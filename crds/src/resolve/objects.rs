@@ -8,10 +8,9 @@ use super::connections::{direct_tls, is_direct};
 use super::gateway::gateways_have_budget;
 use super::pools::{TableGroupSource, key_ranges, table_groups};
 use super::topology::{cell_etcds, internal_tls};
-use super::units::{default_database, has_default_shard, is_unit};
+use super::units::{has_default_shard, is_unit};
 use crate::kind::ChildKind;
 use crate::names;
-use crate::revision::Feature;
 use crate::v1alpha1::{CellTemplate, DatabaseRole, DatabaseTemplate, MultigresCluster, MultigresClusterSpec};
 
 /// The part of a cluster from which an object is derived.
@@ -137,9 +136,7 @@ fn each_of_etcd(etcd: &names::Etcd, spec: &MultigresClusterSpec, f: &mut dyn FnM
     }
     f("Service", &etcd.peer());
     f("Service", &etcd.client());
-    if Feature::EtcdMemberReplacement.is_in(spec.workload_revision) {
-        f("ConfigMap", &etcd.settings());
-    }
+    f("ConfigMap", &etcd.settings());
 }
 
 fn each_shard(
@@ -162,13 +159,11 @@ fn each_unit(
     spec: &MultigresClusterSpec,
     f: &mut dyn FnMut(usize, &names::Shard<'_>),
 ) {
-    if default_database(spec).is_some() {
-        each_shard(cluster, template, &mut |group, _, shard| {
-            if is_unit(spec, shard) {
-                f(group, shard);
-            }
-        });
-    }
+    each_shard(cluster, template, &mut |group, _, shard| {
+        if is_unit(spec, shard) {
+            f(group, shard);
+        }
+    });
 }
 
 /// The orchestrators and gateways of a unit.
@@ -188,13 +183,13 @@ fn each_of_unit(unit: &names::Shard<'_>, spec: &MultigresClusterSpec, f: &mut dy
 
 /// The kinds of the objects that have the name of a MultiOrch.
 fn orch_kinds(spec: &MultigresClusterSpec) -> impl Iterator<Item = &'static str> {
-    let budget = Feature::StatelessBudgets.is_in(spec.workload_revision).then_some("PodDisruptionBudget");
-    ["MultiOrch"].into_iter().chain(spec.has_network_policies().then_some("NetworkPolicy")).chain(budget)
+    let policy = spec.has_network_policies().then_some("NetworkPolicy");
+    ["MultiOrch"].into_iter().chain(policy).chain(["PodDisruptionBudget"])
 }
 
 /// The kinds of the objects that have the name of a cell's gateways.
 fn gateway_kinds(spec: &MultigresClusterSpec, cell: &CellTemplate) -> impl Iterator<Item = &'static str> {
-    let has_budget = gateways_have_budget(spec.workload_revision, cell.spec.placement.as_deref());
+    let has_budget = gateways_have_budget(cell.spec.placement.as_deref());
     let policy = spec.has_network_policies().then_some("NetworkPolicy");
     ["Deployment", "Service"].into_iter().chain(policy).chain(has_budget.then_some("PodDisruptionBudget"))
 }
@@ -206,9 +201,8 @@ fn each_of_database(
     spec: &MultigresClusterSpec,
     f: &mut dyn FnMut(ObjectOrigin, &'static str, &str),
 ) {
-    let has_units = default_database(spec).is_some();
     let logins = || template.spec.all_roles().enumerate().filter(|(_, role)| role.can_log_in());
-    if !has_units || has_default_shard(&template.spec) {
+    if has_default_shard(&template.spec) {
         f(ObjectOrigin::Database { database }, "Secret", &names::connection(cluster, &template.name));
         for (role, DatabaseRole { name, .. }) in logins() {
             let secret = names::role_connection(cluster, &template.name, name);
@@ -223,13 +217,10 @@ fn each_of_database(
     let has_policies = spec.has_network_policies();
     let backup_volume = backup_location(spec, &template.spec).filesystem.as_ref();
     let has_server = has_backup_server(spec, &template.spec);
-    let revision = spec.workload_revision;
-    let has_certificates = Feature::StandbyBackups.is_in(revision);
     let exporter = template.spec.postgres_exporter.as_ref();
-    let has_monitor = Feature::MonitorRole.is_in(revision)
-        && exporter.is_some_and(|exporter| exporter.enabled == Some(true));
+    let has_monitor = exporter.is_some_and(|exporter| exporter.enabled == Some(true));
     each_shard(cluster, template, &mut |group, source, shard| {
-        if has_units && !shard.is_default() {
+        if !shard.is_default() {
             has_map = true;
             f(ObjectOrigin::TableGroup { database, group }, "Secret", &shard.connection());
             for (role, DatabaseRole { name, .. }) in logins() {
@@ -251,9 +242,7 @@ fn each_of_database(
             let kinds = ["Deployment", "Service"].into_iter().chain(has_policies.then_some("NetworkPolicy"));
             kinds.filter(|_| has_server).for_each(|kind| of_shard(kind, base.repository()));
         }
-        if has_certificates {
-            of_shard("Secret", base.pgbackrest());
-        }
+        of_shard("Secret", base.pgbackrest());
         if is_direct {
             of_shard("Service", base.primary());
             of_shard("Service", base.standbys());

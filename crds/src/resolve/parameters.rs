@@ -1,11 +1,9 @@
 //! Resolves the parameters of PostgreSQL.
 
-use super::connections::{connection, is_direct};
 use super::default_values;
 use super::pools::{PoolFields, TableGroupSource};
 use crate::parameter::{canonical, find, integer};
 use crate::quantity::Quantity;
-use crate::revision::Feature;
 use crate::v1alpha1::{
     DatabaseTemplateSpec, MultigresClusterSpec, PostgresqlSettings, ResourceRequirements, Sizing, StringMap,
     VolumeClaimTemplate,
@@ -29,9 +27,7 @@ pub struct Limit {
 }
 
 /// Maximum number of connections of an instance.
-pub const MAX_CONNECTIONS: Limit = Limit { name: "max_connections", default: 60, sized: 100 };
-/// Its value with `Sizing::Auto` in a database that has direct clients, or may get some.
-const WITH_DIRECT_CLIENTS: i32 = 200;
+pub const MAX_CONNECTIONS: Limit = Limit { name: "max_connections", default: 60, sized: 200 };
 /// Maximum number of standbys that follow an instance.
 pub const MAX_WAL_SENDERS: Limit = Limit { name: "max_wal_senders", default: 5, sized: 10 };
 /// Average number of locks of each connection.
@@ -51,21 +47,11 @@ impl Limit {
         find(parameters, self.name).and_then(|(_, value)| integer(value)).unwrap_or(self.default)
     }
 
-    /// The value of `Sizing::Auto`. From revision 7 on, it is the same for both values of `connection`, so that a
-    /// change of that field does not lower it.
-    fn automatic(self, spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> i32 {
-        let has_chosen = connection(spec, database).is_some();
-        let is_raised = self.name == MAX_CONNECTIONS.name
-            && ((has_chosen && Feature::DirectByDefault.is_in(spec.workload_revision))
-                || is_direct(spec, database));
-        if is_raised { WITH_DIRECT_CLIENTS } else { self.sized }
-    }
-
     /// The value in a database.
     pub fn of(self, spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> i32 {
         written_parameter(spec, database, self.name).and_then(integer).unwrap_or(
             match sizing(spec, database) {
-                Sizing::Auto => self.automatic(spec, database),
+                Sizing::Auto => self.sized,
                 Sizing::None => self.default,
             },
         )
@@ -79,7 +65,7 @@ pub fn parameters(
     group: &TableGroupSource<'_>,
 ) -> StringMap {
     let mut parameters = match sizing(spec, database) {
-        Sizing::Auto => sized(spec, database, group),
+        Sizing::Auto => sized(group),
         // The slot of a slow standby must not fill the volume of the primary.
         Sizing::None if database.slot_failover == Some(true) => {
             let [.., (name, size)] = log_sizes(volumes(group));
@@ -132,11 +118,7 @@ pub fn sizing(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> S
 /// Derives parameters from the smallest resources and the smallest volume of a shard, because any instance may
 /// become the primary. The shared buffers take a quarter of the memory, and all connections together may sort in
 /// another quarter.
-fn sized(
-    spec: &MultigresClusterSpec,
-    database: &DatabaseTemplateSpec,
-    group: &TableGroupSource<'_>,
-) -> StringMap {
+fn sized(group: &TableGroupSource<'_>) -> StringMap {
     let smallest = |amount: fn(&PoolFields<'_>) -> i128| {
         group.pools.iter().map(|pool| amount(&pool.fields)).min().unwrap_or_default()
     };
@@ -146,7 +128,7 @@ fn sized(
     let sized = [
         ("shared_buffers", megabytes(memory / 4)),
         ("effective_cache_size", megabytes(memory * 3 / 4)),
-        ("work_mem", megabytes(memory / 4 / i128::from(MAX_CONNECTIONS.automatic(spec, database)))),
+        ("work_mem", megabytes(memory / 4 / i128::from(MAX_CONNECTIONS.sized))),
         ("maintenance_work_mem", megabytes((memory / 16).min(2048))),
         // With -1, PostgreSQL derives the size from the shared buffers.
         ("wal_buffers", "-1".to_owned()),
@@ -155,7 +137,7 @@ fn sized(
         ("max_parallel_maintenance_workers", (workers / 2).to_string()),
         ("max_replication_slots", MAX_WAL_SENDERS.sized.to_string()),
     ];
-    let limits = LIMITS.map(|limit| (limit.name, limit.automatic(spec, database).to_string()));
+    let limits = LIMITS.map(|limit| (limit.name, limit.sized.to_string()));
     let all = sized.into_iter().chain(limits).chain(log_sizes(volumes(group)));
     all.map(|(name, value)| (name.to_owned(), value)).collect()
 }
@@ -230,14 +212,13 @@ mod tests {
     #[test]
     fn a_database_inherits_parameters_that_it_omits() {
         let pools = json!([pool(&json!({}), "10Gi")]);
-        let shared = json!({"parameters": {"work_mem": "8MB", "jit": "off"}});
+        let shared = json!({"sizing": "None", "parameters": {"work_mem": "8MB", "jit": "off"}});
         for (shared, own, expected) in [
-            (json!(null), json!(null), json!({})),
             (json!({"sizing": "None"}), json!({}), json!({})),
             (shared.clone(), json!(null), shared["parameters"].clone()),
             (shared, json!({"parameters": {"work_mem": "1GB"}}), json!({"work_mem": "1GB", "jit": "off"})),
             (
-                json!({"parameters": {"timezone": "UTC"}}),
+                json!({"sizing": "None", "parameters": {"timezone": "UTC"}}),
                 json!({"parameters": {"TimeZone": "Europe/Berlin"}}),
                 json!({"TimeZone": "Europe/Berlin"}),
             ),
@@ -250,14 +231,14 @@ mod tests {
     #[test]
     fn automatic_sizing_follows_the_smallest_instance() {
         let large = pool(&json!({"limits": {"memory": "64Gi", "cpu": "16"}}), "1Ti");
-        let auto = json!({"sizing": "Auto", "parameters": {"max_wal_senders": "12"}});
+        let auto = json!({"parameters": {"max_wal_senders": "12"}});
         for (pools, expected) in [
             (
                 json!([large]),
                 [
                     ("shared_buffers", "16384MB"),
                     ("effective_cache_size", "49152MB"),
-                    ("work_mem", "163MB"),
+                    ("work_mem", "81MB"),
                     ("max_parallel_workers", "16"),
                     ("max_wal_size", "16384MB"),
                     ("wal_keep_size", "16384MB"),
@@ -279,7 +260,7 @@ mod tests {
             let cluster = cluster(&auto, &json!(null), &pools);
             let parameters = resolved(&cluster);
             for (name, value) in
-                expected.into_iter().chain([("max_connections", "100"), ("max_wal_senders", "12")])
+                expected.into_iter().chain([("max_connections", "200"), ("max_wal_senders", "12")])
             {
                 assert_eq!(parameters[name], value, "{name}: {pools}");
             }

@@ -1,6 +1,6 @@
 //! Resolves the shards of a database.
 
-use std::{mem, slice};
+use std::mem;
 
 use super::backups::backup;
 use super::children::ChildResolver;
@@ -11,31 +11,22 @@ use super::images::{image, pgctld_image, pooler_image, postgres_image};
 use super::parameters::parameters;
 use super::placement::pool_placement;
 use super::pools::{PoolSource, TableGroupSource, key_ranges, table_groups};
-use super::units::{default_database, in_root, is_unit};
+use super::units::{in_root, is_unit};
 use crate::labels::Labels;
-use crate::revision::Feature;
 use crate::v1alpha1::*;
 use crate::{defaults, names};
 
 impl ChildResolver<'_> {
     pub(super) fn shards(&self, database: &DatabaseTemplate) -> Vec<MultiShard> {
-        let groups = table_groups(&database.spec);
-        let has_units = default_database(self.spec).is_some();
         let mut shards = Vec::new();
-        for group in &groups {
+        for group in &table_groups(&database.spec) {
             for range in key_ranges(group.shards) {
                 let mut shard = self.shard(database, group, range);
-                // One shard writes the record of a database in a topology root.
-                if has_units || shards.is_empty() {
-                    let groups = if has_units { slice::from_ref(group) } else { &groups };
-                    shard.spec.database_record = Some(self.database_record(database, &shard.spec, groups));
-                }
+                shard.spec.database_record = Some(self.database_record(database, &shard.spec, group));
                 shards.push(shard);
             }
         }
-        if has_units {
-            appoint_lead(&mut shards);
-        }
+        appoint_lead(&mut shards);
         shards
     }
 
@@ -80,7 +71,7 @@ impl ChildResolver<'_> {
             primary_preference: spec.primary_preference.clone(),
             switchover: None,
             direct_access: has_access.then(|| ShardAccess { tls: direct_tls(self.spec, group).cloned() }),
-            connection: connection(self.spec, spec),
+            connection: Some(connection(self.spec, spec)),
             primary_service: is_direct.then(|| spec.primary_service.clone().unwrap_or_default()),
             shard: range,
         };
@@ -130,10 +121,9 @@ impl ChildResolver<'_> {
             .image
             .as_ref()
             .or_else(|| image(self.spec, database, |images| images.postgres_exporter.as_ref()));
-        let default = || self.pods.has(Feature::ExporterRequests).then(default_values::exporter_resources);
         Some(ResolvedContainer {
             image: image.cloned().unwrap_or_else(|| defaults::POSTGRES_EXPORTER_IMAGE.to_owned()),
-            resources: exporter.resources.clone().or_else(default).unwrap_or_default(),
+            resources: exporter.resources.clone().unwrap_or_else(default_values::exporter_resources),
         })
     }
 
@@ -150,20 +140,19 @@ impl ChildResolver<'_> {
         }
     }
 
-    /// The record that a shard writes for the table groups of its topology root.
+    /// The record that a shard writes into its topology root.
     fn database_record(
         &self,
         database: &DatabaseTemplate,
         shard: &MultiShardSpec,
-        groups: &[TableGroupSource<'_>],
+        group: &TableGroupSource<'_>,
     ) -> DatabaseRecord {
-        let pools = || groups.iter().flat_map(|group| &group.pools);
-        let (cell, template) = clients_cell(self.spec, groups);
+        let (cell, template) = clients_cell(self.spec, group);
         let Gateway { service, tls, replicas, .. } =
             gateway(self.spec, template, shard.unit.then_some(&database.spec));
         let name =
             if shard.unit { shard.names().multigateway(cell) } else { names::multigateway(&self.name, cell) };
-        let mut cells: Vec<String> = pools().map(|pool| pool.cell.to_owned()).collect();
+        let mut cells: Vec<String> = group.pools.iter().map(|pool| pool.cell.to_owned()).collect();
         cells.sort();
         cells.dedup();
         let port = service.port.unwrap_or(defaults::GATEWAY_SERVICE_PORT);
@@ -178,7 +167,7 @@ impl ChildResolver<'_> {
             without_gateway: replicas == 0
                 && self.spec.databases.as_ref().is_some_and(|it| it.only_needed_components == Some(true)),
             roles: database.spec.roles.clone(),
-            owners_act_as: self.spec.databases.as_ref().and_then(|databases| databases.owners_act_as),
+            owners_act_as: Some(self.spec.owners_act_as()),
             lead: None,
             shards: Vec::new(),
         }

@@ -21,7 +21,7 @@ pub struct Backup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Backup>,
     // The list is not merged by name, so that the schedules of a user replace the default one of a new cluster.
-    /// Scheduled backups. A new cluster gets a full backup every night; an empty list means none. WAL is archived
+    /// Scheduled backups. Default: a full backup every night. An empty list means none. WAL is archived
     /// continuously, and removed only after full backups: without them, the archive grows until its storage is full.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16))]
@@ -36,8 +36,8 @@ pub struct Backup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compression: Option<BackupCompression>,
     /// `Restore`: a database without volumes is restored from the backups and WAL in its backup location, if there are
-    /// any. Outdated volumes replay the archive. `Require` does the same, but never starts an empty database. Both need
-    /// `workloadRevision` 8. Default: `Refuse`, which requires an empty bucket prefix.
+    /// any. Outdated volumes replay the archive. `Require` does the same, but never starts an empty database.
+    /// Default: `Refuse`, which requires an empty bucket prefix.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub if_exists: Option<IfExists>,
     /// Takes over the bucket prefix of another cluster, which then refuses clients. Use the owner mark that the status
@@ -119,7 +119,7 @@ pub struct FilesystemBackup {
     /// The PVC of the backups. Without `server`, it is `ReadWriteMany`, unless all instances of a shard share a node.
     #[serde(default)]
     pub volume_claim_template: VolumeClaimTemplate,
-    /// Serves the volume from a separate pod, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8. Default:
+    /// Serves the volume from a separate pod, so that `ReadWriteOnce` is enough. Default:
     /// false, or true if the PVC has no `accessModes`. A single instance mounts its volume itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server: Option<bool>,
@@ -165,7 +165,7 @@ pub struct S3Backup {
     /// Secret with key `ca.crt`: the CA of `endpoint`. Default: the image's CAs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_secret_ref: Option<LocalObjectReference>,
-    /// Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do.
+    /// Accepts any certificate from `endpoint`. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub insecure_skip_verify: Option<bool>,
     /// The key that encrypts backups and WAL. Keep a copy elsewhere: nothing can be restored without it. Adding,

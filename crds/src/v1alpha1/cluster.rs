@@ -18,6 +18,7 @@ use super::databases::{DatabaseTemplate, DatabaseTemplateSpec, DatabasesSection}
 use super::gateway::{GatewayService, GatewayTls};
 use super::pods::*;
 use super::primaries::Switchover;
+use super::roles::OwnersActAs;
 use super::status::MultigresClusterStatus;
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
 
@@ -137,8 +138,7 @@ pub struct MultigresClusterSpec {
     /// Replaces all pods, one at a time, whenever the value changes. Set it to the current time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restarted_at: Option<Time>,
-    /// Revision of the pod templates. New clusters get the newest one, and others keep theirs (1 if absent). A
-    /// higher revision replaces the pods that it changes; see docs/revisions.md.
+    /// Has no effect. All clusters have the same pod templates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub workload_revision: Option<i32>,
@@ -214,19 +214,18 @@ impl MultigresClusterSpec {
 
     /// True if the lost volumes of a database are replaced.
     pub fn replaces_lost_instances(&self, database: &DatabaseTemplateSpec) -> bool {
-        database.replace_lost_instances.or(self.shared_replace_lost_instances()) == Some(true)
+        let shared = || self.databases.as_ref()?.replace_lost_instances;
+        database.replace_lost_instances.or_else(shared).unwrap_or(true)
     }
 
-    /// True if the lost volumes of etcd are replaced. Without the shared field, all databases must ask for it.
+    /// True if the lost volumes of etcd are replaced. The section `databases` decides that.
     pub fn replaces_lost_members(&self) -> bool {
-        self.shared_replace_lost_instances().unwrap_or_else(|| {
-            let databases = self.databases.as_ref().map_or(&[][..], |section| &section.templates);
-            !databases.is_empty() && databases.iter().all(|it| self.replaces_lost_instances(&it.spec))
-        })
+        self.databases.as_ref().is_some_and(|section| section.replace_lost_instances.unwrap_or(true))
     }
 
-    fn shared_replace_lost_instances(&self) -> Option<bool> {
-        self.databases.as_ref()?.replace_lost_instances
+    /// The role as which the sessions of owners act.
+    pub fn owners_act_as(&self) -> OwnersActAs {
+        self.databases.as_ref().and_then(|section| section.owners_act_as).unwrap_or(OwnersActAs::Themselves)
     }
 
     /// The settings of the PodMonitor, if there is to be one.
@@ -244,7 +243,7 @@ impl MultigresClusterSpec {
 
     /// True if a NetworkPolicy is created for each child.
     pub fn has_network_policies(&self) -> bool {
-        self.network_policy.as_ref().is_some_and(|policy| policy.enabled == Some(true))
+        self.network_policy.as_ref().and_then(|policy| policy.enabled).unwrap_or(true)
     }
 }
 
@@ -392,8 +391,8 @@ pub struct OrchestratorTemplate {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Number of pods in each cell. Default: 1, or 2 in a cluster with one cell. From `workloadRevision` 9, it is always 1
-    /// with `databases.onlyNeededComponents`.
+    /// Number of pods in each cell. Default: 1, or 2 in a cluster with one cell. It is always 1 with
+    /// `databases.onlyNeededComponents`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 3))]
     pub replicas: Option<i32>,
@@ -494,13 +493,11 @@ pub struct GatewayTemplate {
     /// TLS for PostgreSQL clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<GatewayTls>,
-    /// Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`, and `30s`
-    /// before `workloadRevision` 6.
+    /// Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 16))]
     pub statement_timeout: Option<String>,
-    /// Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
-    /// `workloadRevision` 6.
+    /// Seconds for which a terminating gateway waits for its sessions to end. Default: 60.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 3600))]
     pub drain_seconds: Option<i32>,

@@ -25,7 +25,7 @@ impl MultiShardSpec {
         self.database_record.as_ref().map_or(&[], |record| &record.roles)
     }
 
-    /// The `connection` that a role has or inherits. None for a stored cluster that has not chosen one.
+    /// The `connection` that a role has or inherits. None if the shard names none, which means `Gateway`.
     pub fn connection_of(&self, role: &str) -> Option<Connection> {
         if self.further_database_of(role).is_some() {
             return Some(Connection::Direct);
@@ -57,7 +57,8 @@ impl MultiShardSpec {
 
     /// True if the shard serves applications without a gateway: it has Services, TLS and connections for them.
     pub fn is_direct(&self) -> bool {
-        self.primary_service.is_some() || Connection::Direct.is_used(self.connection, self.roles())
+        self.primary_service.is_some()
+            || Connection::Direct.is_used(self.connection.unwrap_or_default(), self.roles())
     }
 
     /// True if clients may connect to the instances.

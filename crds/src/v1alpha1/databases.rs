@@ -33,14 +33,13 @@ pub struct DatabasesSection {
     #[schemars(with = "String", length(min = 1, max = 63))]
     pub default_database: Option<String>,
     /// `Direct`: connection Secrets lead to PostgreSQL itself. `Gateway`: they lead to a gateway, which pools sessions,
-    /// but can give wrong results; see docs/clients.md. A new cluster gets `Direct` from `workloadRevision` 7 on. When
-    /// absent: `Gateway`.
+    /// but can give wrong results; see docs/clients.md. Default: `Direct`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     // The schema does not allow null, for the same reason.
     #[schemars(with = "Connection")]
     pub connection: Option<Connection>,
     /// `Themselves`: the sessions of a role with `access: owner` act as that role, as in any PostgreSQL. `Group`: they act as
-    /// the group of all owners. A new cluster gets `Themselves` from `workloadRevision` 8 on. When absent: `Group`.
+    /// the group of all owners. Default: `Themselves`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "OwnersActAs")]
     pub owners_act_as: Option<OwnersActAs>,
@@ -55,7 +54,7 @@ pub struct DatabasesSection {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup_volume_size: Option<Quantity>,
     /// Grows the default backup volume as it fills, up to what the data volumes, their `growUpTo` and the retention
-    /// need. A new cluster without `backupVolumeSize` gets true. When absent: false.
+    /// need. Default: true, unless `backupVolumeSize` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
     pub backup_volume_follows_data: Option<bool>,
@@ -65,13 +64,13 @@ pub struct DatabasesSection {
     #[schemars(length(max = 253))]
     pub backup_storage_class_name: Option<String>,
     /// Serves the default backup volume from a separate pod, so that `ReadWriteOnce` is enough. Otherwise, it needs
-    /// `ReadWriteMany`. A new cluster gets true from `workloadRevision` 8 on. When absent: false.
+    /// `ReadWriteMany`. Default: true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
     pub backup_server: Option<bool>,
     /// Replaces an instance's volume if `pg_rewind` cannot repair it, and the local volumes of deleted or
     /// out-of-service nodes. Instances and members of etcd get new volumes while the others have all data. Lost backups
-    /// start anew on another PVC. The former one is kept. A new cluster gets true. When absent: false.
+    /// start anew on another PVC. The former one is kept. Default: true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
     pub replace_lost_instances: Option<bool>,
@@ -101,7 +100,8 @@ pub struct DatabaseImages {
     #[schemars(range(min = 10, max = 99))]
     pub postgres_major: Option<i32>,
     /// Image whose pgctld and pgBackRest run in the PostgreSQL image. Ignored for a PostgreSQL image that comes from the
-    /// same repository or is named `pgctld`, because it has its own. When absent, every PostgreSQL image must have them.
+    /// same repository or is named `pgctld`, because it has its own. Default: the shared `postgres`
+    /// image if its name contains `pgctld` or `multigres`, and otherwise the pgctld image of Multigres.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub pgctld: Option<String>,
@@ -227,7 +227,7 @@ pub struct DatabaseTemplateSpec {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub further_databases: Vec<FurtherDatabase>,
     /// Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
-    /// password is enough. A change applies to new sessions. Before `workloadRevision` 8, it restarts the instances.
+    /// password is enough. A change applies to new sessions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub pg_hba: Vec<HbaRule>,
@@ -239,8 +239,8 @@ pub struct DatabaseTemplateSpec {
     /// start anew on another PVC. The former one is kept. Default: `databases.replaceLostInstances`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replace_lost_instances: Option<bool>,
-    /// Lets logical replication slots with the option `failover` follow the primary. Needs PostgreSQL 17 and
-    /// `workloadRevision` 8. A change restarts the instances. Default: false.
+    /// Lets logical replication slots with the option `failover` follow the primary. Needs PostgreSQL 17. A
+    /// change restarts the instances. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slot_failover: Option<bool>,
     /// The Prometheus exporter in each instance.
@@ -260,7 +260,7 @@ pub struct DatabaseTemplateSpec {
     /// Direct connections to a database with `connection: Gateway`: for dumps, replication and bulk loads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub direct_access: Option<DirectAccess>,
-    /// The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the pool in
+    /// The instances to which the primary returns after a failover. Default: the pool in
     /// `pools[].primary`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub primary_preference: Option<Box<PrimaryPreference>>,
@@ -442,7 +442,7 @@ pub struct Pool {
     #[schemars(length(max = 63))]
     pub name: Option<String>,
     /// `replica`: its instances can become the primary. `readOnly`: they are read replicas, for which commits do not
-    /// wait. Before `workloadRevision` 6, they may still be elected.
+    /// wait.
     #[serde(rename = "type")]
     pub type_: PoolType,
     /// The cell that the pool runs in. Default: the only one.
@@ -492,7 +492,7 @@ impl Pool {
 
 impl Connection {
     /// True if the superuser or one of the roles of a database connects in this way.
-    pub fn is_used(self, of_database: Option<Self>, roles: &[DatabaseRole]) -> bool {
-        of_database.unwrap_or_default() == self || roles.iter().any(|role| role.connection == Some(self))
+    pub fn is_used(self, of_database: Self, roles: &[DatabaseRole]) -> bool {
+        of_database == self || roles.iter().any(|role| role.connection == Some(self))
     }
 }

@@ -18,7 +18,7 @@ pub struct GatewayService {
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
     /// Adds a port on which standbys answer queries: 5433, or 5432 if `port` is 5433. Default in a
-    /// MultigresCluster: true from `workloadRevision` 4 on.
+    /// MultigresCluster: true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reads: Option<bool>,
     /// IP families of the Service. `PreferDualStack` gives it IPv4 and IPv6 addresses where available. Default:

@@ -128,13 +128,11 @@ pub struct Gateway {
     /// TLS for PostgreSQL clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<GatewayTls>,
-    /// Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`, and `30s`
-    /// before `workloadRevision` 6.
+    /// Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 16))]
     pub statement_timeout: Option<String>,
-    /// Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
-    /// `workloadRevision` 6.
+    /// Seconds for which a terminating gateway waits for its sessions to end. Default: 60.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 3600))]
     pub drain_seconds: Option<i32>,

@@ -23,7 +23,6 @@ use super::status::{BackupStatus, CopyProgress, ReadSecret, RolloutStatus, Truth
 use super::unit::{ShardAddress, Unit};
 use super::volumes::{RetentionPolicy, VolumeClaimTemplate, VolumeUse};
 use crate::quantity::Quantity;
-use crate::revision::Feature;
 use crate::{defaults, names};
 
 /// A single instance may get standbys. Otherwise, the durability policy may be corrected only as long as the status says that
@@ -115,7 +114,7 @@ pub struct MultiShardSpec {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
     pub further_databases: Vec<FurtherDatabase>,
     /// Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
-    /// password is enough. A change applies to new sessions. Before `workloadRevision` 8, it restarts the instances.
+    /// password is enough. A change applies to new sessions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub pg_hba: Vec<HbaRule>,
@@ -151,7 +150,7 @@ pub struct MultiShardSpec {
     /// without a primary, and replaces one pod at a time, only while every instance is ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub force_rollout_at: Option<Time>,
-    /// The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the pool in
+    /// The instances to which the primary returns after a failover. Default: the pool in
     /// `pools[].primary`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub primary_preference: Option<Box<PrimaryPreference>>,
@@ -197,18 +196,18 @@ impl MultiShard {
 impl MultiShardSpec {
     /// True if a standby can take a backup, once every pod has the current template.
     pub fn is_backed_up_by_standbys(&self) -> bool {
-        self.pods.has(Feature::StandbyBackups)
+        true
     }
 
-    /// True if the PostgreSQL exporter logs in with its own role. Before revision 4, it is the superuser.
+    /// True if the shard has the role with which the PostgreSQL exporter logs in.
     pub fn has_monitor(&self) -> bool {
-        self.postgres_exporter.is_some() && self.pods.has(Feature::MonitorRole)
+        self.postgres_exporter.is_some()
     }
 
     /// True if the instances of a pool are read replicas: the orchestrators do not see them, so they neither vote nor
     /// lead.
     pub fn has_readers_in(&self, pool: &ShardPool) -> bool {
-        pool.type_ == PoolType::ReadOnly && self.pods.has(Feature::Readers)
+        pool.type_ == PoolType::ReadOnly
     }
 
     /// True if logical replication slots can follow the primary.
@@ -224,7 +223,7 @@ impl MultiShardSpec {
     /// True if the primary returns to a pool.
     pub fn prefers(&self, pool: &ShardPool) -> bool {
         match self.primary_preference.as_deref() {
-            None => pool.primary_preferred && self.pods.has(Feature::Failback),
+            None => pool.primary_preferred,
             Some(PrimaryPreference { cells, pools, .. }) if cells.is_empty() && pools.is_empty() => {
                 pool.primary_preferred
             }
@@ -314,7 +313,7 @@ pub struct ShardPool {
     #[schemars(length(min = 1, max = 63))]
     pub cell: String,
     /// `replica`: its instances can become the primary. `readOnly`: they are read replicas, for which commits do not
-    /// wait. Before `workloadRevision` 6, they may still be elected.
+    /// wait.
     #[serde(rename = "type")]
     pub type_: PoolType,
     /// Prefers this pool for the primary, unless `primaryPreference` names others.

@@ -128,8 +128,8 @@ fn is_zero(number: &u32) -> bool {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NetworkPolicySettings {
     /// If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the cluster's
-    /// own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. A new cluster gets true.
-    /// When absent: false.
+    /// own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default: true in a
+    /// MultigresCluster, and false in a child.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
     /// Peers that may connect to the PostgreSQL ports of gateways, and of instances with `directAccess`. Default: all.

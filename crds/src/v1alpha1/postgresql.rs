@@ -8,12 +8,11 @@ use super::common::StringMap;
 /// Configuration of PostgreSQL.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PostgresqlSettings {
-    /// `Auto` derives parameters from memory, CPU and volumes; `None` keeps those of Multigres. A new cluster gets
-    /// `Auto`. When absent: `None`.
+    /// `Auto` derives parameters from memory, CPU and volumes; `None` keeps those of Multigres. Default: `Auto`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sizing: Option<Sizing>,
     /// Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change is reloaded if PostgreSQL
-    /// can do so. Otherwise, and before `workloadRevision` 8, it restarts the instances one at a time.
+    /// can do so. Otherwise, it restarts the instances one at a time.
     #[serde(default, skip_serializing_if = "StringMap::is_empty")]
     #[schemars(extend("maxProperties" = 128))]
     pub parameters: StringMap,
@@ -23,8 +22,8 @@ pub struct PostgresqlSettings {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
 pub enum Sizing {
-    Auto,
     #[default]
+    Auto,
     None,
 }
 

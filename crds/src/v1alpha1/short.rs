@@ -113,7 +113,7 @@ mod tests {
     fn read(database: &Value, cells: &Value) -> MultigresClusterSpec {
         let templates = json!([{"name": "app", "spec": database}]);
         let databases = json!({"connection": "Direct", "onlyNeededComponents": true, "templates": templates});
-        from_value(json!({"workloadRevision": 8, "cells": cells, "databases": databases})).unwrap()
+        from_value(json!({"cells": cells, "databases": databases})).unwrap()
     }
 
     #[test]
@@ -195,11 +195,8 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_cluster_keeps_its_second_orchestrator() {
-        let mut spec = read(&json!({"storage": "1Gi"}), &json!({}));
-        assert_eq!(crate::resolve::orchestrators_per_cell(&spec), 2);
-        spec.workload_revision = Some(9);
-        assert_eq!(crate::resolve::orchestrators_per_cell(&spec), 1);
+    fn a_short_cluster_has_one_orchestrator() {
+        assert_eq!(crate::resolve::orchestrators_per_cell(&read(&json!({"storage": "1Gi"}), &json!({}))), 1);
     }
 
     #[test]

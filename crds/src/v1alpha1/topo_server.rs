@@ -11,7 +11,6 @@ use super::volumes::{RetentionPolicy, VolumeClaimTemplate};
 use crate::kind::ChildKind;
 use crate::labels::Labels;
 use crate::names;
-use crate::revision::Feature;
 
 /// The etcd of a cluster's topology.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -98,7 +97,7 @@ impl TopoServerSpec {
 
     /// True if a member that lost its volume is replaced.
     pub fn replaces_members(&self) -> bool {
-        self.pods.has(Feature::EtcdMemberReplacement)
+        true
     }
 }
 

@@ -3,7 +3,6 @@
 //! The owner of a database may change the settings with which all sessions in it start, also those of the poolers.
 
 use multigres_crds::resolve::key_bytes;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 use postgres_protocol::escape::escape_literal;
 use serde_json::{Map, Value};
@@ -62,15 +61,10 @@ const HASH_SEED: i64 = 0x7A5B_2236_7996_DCFD;
 /// Statements that give a shard the settings of its superuser, the isolation of its databases, the rights of its groups,
 /// the role of its poolers, and its guard. They write nothing if it has these.
 pub fn protection(shard: &MultiShardSpec) -> String {
-    let of_poolers = if shard.pods.has(Feature::PoolerRole) {
-        vec![pooler_role(), votes()]
-    } else {
-        vec![pooler_password()]
-    };
     let statements = [settings_of_superuser(&shard.parameters), isolation(), rights(shard, None)]
         .into_iter()
         .chain(shard.has_own_owners().then(|| backlog::of_leavers(shard)))
-        .chain(of_poolers)
+        .chain([pooler_role(), votes()])
         .chain(shard.has_slot_failover().then(|| block(include_str!("slots.sql"))))
         .chain(guard(shard));
     statements.collect::<Vec<_>>().join(";\n")
@@ -108,7 +102,7 @@ pub fn pooler_role() -> String {
     format!("{};\n{}", block(&role), pooler_password())
 }
 
-/// Statements that give that role the password of `postgres`. Data of any revision may have it, from a restore or a downgrade.
+/// Statements that give that role the password of `postgres`.
 pub fn pooler_password() -> String {
     block(include_str!("pooler_password.sql"))
 }

@@ -96,7 +96,11 @@ pub(super) fn parts(
 /// The Service of the gateway to which a connection Secret of the shard leads, if one does.
 fn used_gateway(shard: &MultiShardSpec) -> Option<&str> {
     let record = shard.database_record.as_ref()?;
-    record.host.split('.').next().filter(|_| Connection::Gateway.is_used(shard.connection, &record.roles))
+    record
+        .host
+        .split('.')
+        .next()
+        .filter(|_| Connection::Gateway.is_used(shard.connection.unwrap_or_default(), &record.roles))
 }
 
 /// The condition `Available`, which is true while clients are served. Its reason is `Available` only if all parts are,

@@ -6,12 +6,12 @@
 
 mod cluster;
 mod database;
+mod direct;
 mod fault;
 mod fields;
 mod hostile;
-mod newest;
 
 pub use cluster::{admissible, admissible_in};
+pub use direct::with_direct_clients;
 pub use fault::{broken, broken_in};
 pub use hostile::hostile_in;
-pub use newest::of_revision_7;

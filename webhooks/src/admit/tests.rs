@@ -1,6 +1,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use multigres_crds::kind::ChildKind;
+use multigres_crds::migration;
 use proptest::prelude::*;
 use serde_json::{Value, json, to_value};
 
@@ -8,7 +9,7 @@ use super::Phase::{Mutate, Validate};
 use super::*;
 use crate::admit::exemption::{GARBAGE_COLLECTOR, KUBE_CONTROLLER_MANAGER, NAMESPACE_CONTROLLER};
 use crate::testing::reviews::{self, Clusters, OPERATOR, children, edited, request};
-use crate::testing::sample;
+use crate::testing::{sample, with_databases, yaml};
 
 const CLUSTER: Kind = Kind::Cluster;
 const CELL: Kind = Kind::Child(ChildKind::MultiCell);
@@ -68,7 +69,7 @@ fn the_sample_gets_defaults_and_is_admitted() {
     let create = request(CLUSTER, None, Some(&sample()));
     let response = respond(Mutate, &create);
     assert_eq!(response["allowed"], true);
-    assert_eq!(response["auditAnnotations"], json!({"decided-by": "defaulting", "defaulted-fields": "16"}));
+    assert_eq!(response["auditAnnotations"], json!({"decided-by": "defaulting", "defaulted-fields": "15"}));
     let mut stored = sample();
     json_patch::patch(&mut stored, &serde_json::from_value::<json_patch::Patch>(patch(&response)).unwrap())
         .unwrap();
@@ -139,6 +140,72 @@ fn exempt_updates_are_not_checked() {
     ] {
         for phase in [Mutate, Validate] {
             assert_eq!(decision(phase, &request), (decided_by.to_owned(), code), "{phase:?} {request}");
+        }
+    }
+}
+
+/// The cluster as it is stored after an update has passed both webhooks, and the warnings about it.
+fn updated(old: &Value, new: &Value) -> (Value, String) {
+    let (mut stored, mut warnings) = (new.clone(), String::new());
+    for phase in [Mutate, Validate] {
+        let response = respond(phase, &request(CLUSTER, Some(old), Some(&stored)));
+        assert_eq!(response["allowed"], true, "{phase:?} {response}");
+        if response.get("patch").is_some() {
+            let patch: json_patch::Patch = serde_json::from_value(patch(&response)).unwrap();
+            json_patch::patch(&mut stored, &patch).unwrap();
+        }
+        warnings.extend(response["warnings"].as_array().into_iter().flatten().map(Value::to_string));
+    }
+    (stored, warnings)
+}
+
+/// A cluster with this spec that an earlier release has reconciled, and whose changes need approval.
+fn unmigrated(spec: &Value) -> Value {
+    let ready = json!({"type": "Ready", "status": "True", "reason": "Ready", "message": "", "lastTransitionTime": "2025-10-08T12:00:00Z"});
+    let mut cluster = edited(&sample(), "/spec", spec.clone());
+    cluster["spec"]["changes"] = json!({"approval": "Disruptive"});
+    edited(&cluster, "/status", json!({"conditions": [ready]}))
+}
+
+#[test]
+fn a_cluster_of_each_release_is_treated_as_if_it_had_its_former_values() {
+    for case in yaml(include_str!("../../../crds/src/migration/stored.yaml")).as_array().unwrap() {
+        let old = unmigrated(&case["spec"]);
+        let mut migrated = old.clone();
+        json_patch::merge(&mut migrated["spec"], &case["patch"]);
+        assert_eq!(updated(&old, &migrated), (migrated.clone(), String::new()), "{}", case["release"]);
+
+        let protected = |cluster: &Value| edited(cluster, "/spec/deletionProtection", json!(true));
+        assert_eq!(updated(&old, &protected(&old)).0, protected(&migrated), "{}", case["release"]);
+        let current = edited(&old, "/status/format", json!(migration::FORMAT));
+        let (stored, _) = updated(&current, &protected(&current));
+        assert_eq!(
+            stored["spec"]["databases"]["replaceLostInstances"],
+            old["spec"]["databases"]["replaceLostInstances"]
+        );
+    }
+}
+
+#[test]
+fn a_former_value_is_what_a_change_is_compared_with() {
+    let mut old = unmigrated(&with_databases("a")["spec"]);
+    old["spec"]["databases"]["postgresql"] = json!({"parameters": {"jit": "off"}});
+    // Without the former `sizing: None`, this would lower the limits of `Auto`.
+    updated(&old, &edited(&old, "/spec/databases/postgresql/sizing", json!("None")));
+    let (_, warnings) = updated(&old, &edited(&old, "/spec/databases/replaceLostInstances", json!(true)));
+    assert!(warnings.contains("replaceLostInstances"), "{warnings}");
+}
+
+#[test]
+fn only_a_person_chooses_among_databases_that_share_the_gateways() {
+    let earlier = unmigrated(&with_databases("a b c/tg/2")["spec"]);
+    for old in [edited(&earlier, "/status/format", json!(migration::FORMAT)), earlier] {
+        let (stored, warnings) = updated(&old, &edited(&old, "/spec/deletionProtection", json!(true)));
+        assert_eq!(stored["spec"]["databases"]["defaultDatabase"], Value::Null);
+        assert!(warnings.contains("set databases.defaultDatabase"), "{warnings}");
+        for name in ["a", "b"] {
+            let (_, warnings) = updated(&old, &edited(&old, "/spec/databases/defaultDatabase", json!(name)));
+            assert!(!warnings.contains("set databases.defaultDatabase"), "{warnings}");
         }
     }
 }

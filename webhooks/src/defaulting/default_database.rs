@@ -1,13 +1,8 @@
 //! Chooses the database that the gateways of the cells serve.
-//!
-//! With it, all other shards are units. So an existing cluster gets one only together with a shard that could not serve
-//! otherwise, or when the gateways lose their database, which they never forget. And it gets none if a database would
-//! have to move for that.
-
-use std::collections::HashSet;
 
 use multigres_crds::defaults::TABLE_GROUP;
 
+use super::list;
 use crate::fast::json::Json;
 
 /// Path of the field in the spec.
@@ -15,55 +10,29 @@ pub const PATH: [&str; 2] = ["databases", "defaultDatabase"];
 /// Longest value that the schema allows.
 const LONGEST: usize = 63;
 
-/// The default database of a spec. `old` is the previous spec, which has none, or null.
+/// The default database of a spec. `old` is the previous spec, which names none, or null. An update stores the one that
+/// the gateways have, so that no new database takes its place. If several share them, only a person can choose.
 pub fn choose<'a>(spec: Json<'a>, old: Json<'a>) -> Option<&'a str> {
-    let first = || served(spec).next().or_else(|| databases(spec).map(|(name, _)| name).next());
-    if old.is_null() {
-        return first();
-    }
-    let mut before = served(old);
-    let name = before.next().or_else(first).filter(|_| before.next().is_none())?;
-    let existing: HashSet<_> = groups(old).map(|group| (group.database, group.name)).collect();
-    let is_new_unit = |group: Group<'_>| {
-        !(existing.contains(&(group.database, group.name)) || group.database == name && group.is_served())
-    };
-    let serves_it = |spec: Json<'_>| served(spec).any(|other| other == name);
-    (groups(spec).any(is_new_unit) || serves_it(old) && !serves_it(spec)).then_some(name)
+    let first = |spec| served(spec).next().or_else(|| databases(spec).map(|(name, _)| name).next());
+    first(old).or_else(|| first(spec)).filter(|_| served(old).nth(1).is_none())
 }
 
-/// A table group, in either form.
-struct Group<'a> {
-    database: &'a str,
-    name: &'a str,
-    has_one_shard: bool,
-}
-
-impl Group<'_> {
-    /// True if the gateways of the cells can serve it.
-    fn is_served(&self) -> bool {
-        self.name == TABLE_GROUP && self.has_one_shard
-    }
-}
-
-/// The databases that the gateways of the cells can serve.
+/// The databases that the gateways of the cells can serve: their table group `default` has one shard.
 fn served(spec: Json<'_>) -> impl Iterator<Item = &str> {
-    groups(spec).filter(Group::is_served).map(|group| group.database)
-}
-
-fn groups(spec: Json<'_>) -> impl Iterator<Item = Group<'_>> {
-    databases(spec).flat_map(|(database, template)| {
-        let list = |field| template.at(&["spec", field]).unwrap_or(Json::NULL).items();
-        let is_short = list("tableGroups").next().is_none()
-            && (list("pools").next().is_some() || template.at(&["spec", "storage"]).is_some());
-        let short = is_short.then_some(Group { database, name: TABLE_GROUP, has_one_shard: true });
-        let full = list("tableGroups").filter_map(move |group| {
+    let can_serve = |template: Json<'_>| {
+        let mut groups = list(template, &["spec", "tableGroups"]).peekable();
+        if groups.peek().is_none() {
+            return list(template, &["spec", "pools"]).next().is_some()
+                || template.at(&["spec", "storage"]).is_some();
+        }
+        groups.any(|group| {
             // The API server takes 1.0 for an integer.
             let shards = group.at(&["partitioning", "shards"]).and_then(|shards| shards.read::<f64>().ok());
-            let has_one_shard = shards.is_some_and(|shards| shards < 2.0);
-            Some(Group { database, name: group.field("name")?.text()?, has_one_shard })
-        });
-        short.into_iter().chain(full)
-    })
+            group.field("name").and_then(Json::text) == Some(TABLE_GROUP)
+                && shards.is_some_and(|shards| shards < 2.0)
+        })
+    };
+    databases(spec).filter(move |(_, template)| can_serve(*template)).map(|(name, _)| name)
 }
 
 /// The templates with their names. Names that the field cannot have are left out: the API server would complain about a
@@ -108,13 +77,11 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_cluster_gets_one_only_with_a_new_unit_or_without_its_database() {
+    fn an_update_keeps_the_database_of_the_gateways() {
         for (old, new, expected) in [
-            ("a", "a", None),
-            ("a", "a/default/1", None),
-            ("", "a", None),
-            ("a b/tg/2", "b/tg/2 a", None),
-            ("a/tg/2", "a/tg/2 a/default/1", None),
+            ("a", "a", Some("a")),
+            ("", "a", Some("a")),
+            ("a b/tg/2", "b/tg/2 a", Some("a")),
             ("a", "b a", Some("a")),
             ("a", "b", Some("a")),
             ("a", "", Some("a")),

@@ -53,10 +53,9 @@ fn a_minimal_cluster_gets_all_defaults() {
             "/spec/cells/multiGatewayImage": defaults::MULTIGRES_IMAGE,
             "/spec/networkPolicy": {"enabled": true},
             "/spec/backup": backups(),
-            "/spec/workloadRevision": revision::NEWEST,
         })
     );
-    assert_eq!(defaults_of(&minimal(), None).fields, 14);
+    assert_eq!(defaults_of(&minimal(), None).fields, 13);
 }
 
 #[test]
@@ -65,9 +64,8 @@ fn the_sample_gets_only_defaults_that_it_lacks() {
         "postgres": defaults::POSTGRES_IMAGE,
         "pgctld": defaults::POSTGRES_IMAGE,
         "multiPooler": defaults::MULTIGRES_IMAGE,
-        "postgresExporter": defaults::NEW_POSTGRES_EXPORTER_IMAGE,
+        "postgresExporter": defaults::POSTGRES_EXPORTER_IMAGE,
     });
-    let revision = revision::NEWEST;
     let expected = json!({
         "/spec/databases/backupServer": true,
         "/spec/databases/backupVolumeSize": "267Gi",
@@ -80,107 +78,33 @@ fn the_sample_gets_only_defaults_that_it_lacks() {
         "/spec/databases/replaceLostInstances": true,
         "/spec/networkPolicy": {"enabled": true},
         "/spec/backup": backups(),
-        "/spec/workloadRevision": revision,
     });
     assert_eq!(additions(&sample(), None), expected);
 }
 
-/// The revision is added only at the creation of a cluster. No update changes it.
 #[test]
-fn an_update_keeps_the_revision() {
-    let of = |revision: Option<i32>| {
-        let mut cluster = minimal();
-        if let Some(revision) = revision {
-            cluster["spec"]["workloadRevision"] = json!(revision);
+fn a_new_cluster_stores_its_choices_and_an_update_keeps_them() {
+    let of = |databases: Value| edited(&minimal(), "/spec/databases", databases);
+    for (field, default, other) in [
+        ("replaceLostInstances", json!(true), json!(false)),
+        ("backupServer", json!(true), json!(false)),
+        ("backupVolumeFollowsData", json!(true), json!(false)),
+        ("ownersActAs", json!("Themselves"), json!("Group")),
+        ("connection", json!("Direct"), json!("Gateway")),
+    ] {
+        let (without, with) = (|| of(json!({})), |value: &Value| of(json!({field: value})));
+        for (new, old, added) in [
+            (without(), None, Some(&default)),
+            (with(&other), None, None),
+            (without(), Some(minimal()), None),
+            (without(), Some(without()), None),
+            (without(), Some(with(&default)), Some(&default)),
+            (without(), Some(with(&other)), Some(&other)),
+            (with(&other), Some(with(&default)), None),
+        ] {
+            let additions = additions(&new, old.as_ref());
+            assert_eq!(additions.get(format!("/spec/databases/{field}")), added, "{new} {old:?}");
         }
-        cluster
-    };
-    let newest = revision::NEWEST;
-    for (new, old, added) in [
-        (None, None, Some(newest)),
-        (Some(1), None, None),
-        (None, Some(None), None),
-        (None, Some(Some(1)), Some(1)),
-        (None, Some(Some(2)), Some(2)),
-        // An older operator keeps the value of a newer one.
-        (None, Some(Some(newest + 1)), Some(newest + 1)),
-        (Some(1), Some(Some(2)), None),
-        (Some(2), Some(None), None),
-    ] {
-        let additions = additions(&of(new), old.map(of).as_ref());
-        assert_eq!(
-            additions.get("/spec/workloadRevision"),
-            added.map(Value::from).as_ref(),
-            "{new:?} {old:?}"
-        );
-    }
-}
-
-#[test]
-fn only_a_new_cluster_gets_the_replacement_of_lost_instances() {
-    let of = |databases: Value| {
-        let mut cluster = minimal();
-        cluster["spec"]["databases"] = databases;
-        cluster
-    };
-    let with = |value: bool| of(json!({"replaceLostInstances": value}));
-    for (new, old, added) in [
-        (of(json!({})), None, Some(true)),
-        (with(false), None, None),
-        (of(json!({})), Some(minimal()), None),
-        (of(json!({})), Some(of(json!({}))), None),
-        (of(json!({})), Some(with(true)), Some(true)),
-        (of(json!({})), Some(with(false)), Some(false)),
-        (with(false), Some(with(true)), None),
-    ] {
-        let additions = additions(&new, old.as_ref());
-        let found = additions.get("/spec/databases/replaceLostInstances").and_then(Value::as_bool);
-        assert_eq!(found, added, "{new} {old:?}");
-    }
-}
-
-#[test]
-fn only_the_owners_of_new_clusters_become_themselves() {
-    let of = |revision: i32, databases: Value| {
-        let mut cluster = minimal();
-        (cluster["spec"]["workloadRevision"], cluster["spec"]["databases"]) = (json!(revision), databases);
-        cluster
-    };
-    for (revision, old, added) in [
-        (8, None, Some("Themselves")),
-        (7, None, None),
-        (8, Some(of(7, json!({}))), None),
-        (7, Some(of(8, json!({"ownersActAs": "Themselves"}))), Some("Themselves")),
-    ] {
-        let additions = additions(&of(revision, json!({})), old.as_ref());
-        assert_eq!(additions.get("/spec/databases/ownersActAs").and_then(Value::as_str), added, "{old:?}");
-    }
-}
-
-#[test]
-fn only_new_databases_of_revision_7_connect_directly() {
-    let of = |revision: i32, databases: Value| {
-        let mut cluster = minimal();
-        cluster["spec"]["workloadRevision"] = json!(revision);
-        cluster["spec"]["databases"] = databases;
-        cluster
-    };
-    for (new, old, added) in [
-        (of(7, json!({})), None, Some("Direct")),
-        (of(6, json!({})), None, None),
-        (of(7, json!({"connection": "Gateway"})), None, None),
-        (of(7, json!({})), Some(of(6, json!({}))), None),
-        (of(7, json!({})), Some(of(7, json!({}))), None),
-        (of(7, json!({})), Some(of(7, Value::Null)), Some("Direct")),
-        (of(6, json!({})), Some(of(7, json!({"connection": "Direct"}))), Some("Direct")),
-        (of(7, json!({})), Some(of(7, json!({"connection": "Gateway"}))), Some("Gateway")),
-    ] {
-        let additions = additions(&new, old.as_ref());
-        assert_eq!(
-            additions.get("/spec/databases/connection").and_then(Value::as_str),
-            added,
-            "{new} {old:?}"
-        );
     }
 }
 
@@ -254,7 +178,7 @@ fn an_update_does_not_change_backup_schedules() {
     }
 }
 
-/// A new cluster gets an image with pgctld. No update adds one, because the pods would restart.
+/// A new cluster gets an image with pgctld. No update adds one.
 #[test]
 fn an_update_does_not_add_an_image_with_pgctld() {
     let of = |images: &Value| edited(&minimal(), "/spec/databases", json!({"images": images}));
@@ -267,6 +191,7 @@ fn an_update_does_not_add_an_image_with_pgctld() {
         (&postgres(stock), None, Some(defaults::POSTGRES_IMAGE)),
         (&postgres("ghcr.io/cloudnative-pg/postgis:17-3.5"), None, Some(defaults::POSTGRES_IMAGE)),
         (&postgres(mirrored), None, Some(mirrored)),
+        (&postgres("example.com/team/db:17"), None, Some(defaults::POSTGRES_IMAGE)),
         (&pgctld("a:1"), None, None),
         (&postgres(stock), Some(&postgres(stock)), None),
         (&none, Some(&postgres(mirrored)), None),
@@ -279,7 +204,6 @@ fn an_update_does_not_add_an_image_with_pgctld() {
     }
 }
 
-/// New databases get `sizing`. No update adds it to existing ones, because their pods would restart.
 #[test]
 fn an_update_does_not_change_the_sizing_of_existing_databases() {
     let of = |databases: &Value| edited(&minimal(), "/spec/databases", databases.clone());
@@ -290,7 +214,7 @@ fn an_update_does_not_change_the_sizing_of_existing_databases() {
         (&none, None, Some((section, sizing("Auto")["postgresql"].clone()))),
         (&parameters, None, Some((field, json!("Auto")))),
         (&sizing("None"), None, None),
-        (&none, Some(&Value::Null), Some((section, sizing("Auto")["postgresql"].clone()))),
+        (&none, Some(&Value::Null), None),
         (&none, Some(&none), None),
         (&parameters, Some(&parameters), None),
         (&none, Some(&sizing("None")), Some((section, sizing("None")["postgresql"].clone()))),
@@ -334,8 +258,11 @@ fn defaults_are_added_per_section() {
             json!({"managed": false, "images": {"multipooler": "p:1", "postgres": ""}}),
             with_cells(json!({
                 "/spec/databases/images/pgctld": defaults::POSTGRES_IMAGE,
-                "/spec/databases/images/postgresExporter": defaults::NEW_POSTGRES_EXPORTER_IMAGE,
+                "/spec/databases/images/postgresExporter": defaults::POSTGRES_EXPORTER_IMAGE,
                 "/spec/databases/postgresql": {"sizing": "Auto"},
+                "/spec/databases/connection": "Direct",
+                "/spec/databases/ownersActAs": "Themselves",
+                "/spec/databases/backupServer": true,
                 "/spec/databases/replaceLostInstances": true,
                 "/spec/databases/backupVolumeFollowsData": true
             })),
@@ -351,7 +278,6 @@ fn defaults_are_added_per_section() {
         }
         new["spec"]["admin"] = json!({"managed": false});
         new["spec"]["orchestrator"] = json!({"managed": true, "spec": {"image": "o:1"}});
-        new["spec"]["workloadRevision"] = json!(1);
         new["spec"]["networkPolicy"] = json!({"enabled": false});
         new["spec"]["backup"] = json!({"schedules": [], "retention": {"full": 1}});
         assert_eq!(additions(&new, None), expected, "{pointer}: {value}");
@@ -370,7 +296,7 @@ fn an_unmanaged_component_gets_no_spec() {
     ] {
         let cluster = |admin: &Value| edited(&sample(), "/spec/admin", admin.clone());
         let mut additions = additions(&cluster(&new), Some(&cluster(&old)));
-        additions.as_object_mut().unwrap().remove("/spec/databases/images");
+        additions.as_object_mut().unwrap().retain(|path, _| !path.starts_with("/spec/databases"));
         assert_eq!(additions, expected, "{new} after {old}");
     }
 }
@@ -552,17 +478,5 @@ fn a_short_cluster_gets_a_small_etcd_and_keeps_its_defaults_in_the_long_form() {
         json_patch::patch(&mut long, &patch).unwrap();
         long["spec"]["cells"].as_object_mut().unwrap().remove("templates");
         assert_eq!(long, stored);
-    }
-}
-
-#[test]
-fn an_image_of_a_team_gets_pgctld_from_revision_8_on() {
-    let own = "example.com/team/db:17";
-    for (image, revision, expected) in [
-        (own, 7, own),
-        (own, 8, defaults::POSTGRES_IMAGE),
-        ("example.com/pgctld:1", 8, "example.com/pgctld:1"),
-    ] {
-        assert_eq!(pgctld_image(Some(image), Some(revision)), expected);
     }
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use multigres_crds::defaults;
 use multigres_crds::kind::ChildKind;
+use multigres_crds::migration::behind_own_gateways;
 use multigres_crds::resolve::{
     CellEtcd, Origin, PoolSource, TableGroupSource, cell_etcds, configured_backup_location,
     default_backup_volume, default_database, has_backup_server, is_single, section_is_managed, table_groups,
@@ -149,8 +150,12 @@ impl<'a> View<'a> {
 
     /// True if the shards of a table group are units.
     pub(crate) fn are_units(&self, database: &Database<'_>, group: &TableGroupSource<'_>) -> bool {
-        default_database(self.spec())
-            .is_some_and(|name| name != database.template.name || !is_default_shard(group))
+        !is_default_shard(group) || default_database(self.spec()) != Some(&*database.template.name)
+    }
+
+    /// True if several databases share the gateways of the cells, until a person chooses the one that keeps them.
+    pub(crate) fn shares_gateways(&self) -> bool {
+        behind_own_gateways(self.spec()).len() > 1
     }
 
     /// True if any shard of a database is a unit.

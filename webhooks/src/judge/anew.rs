@@ -19,9 +19,13 @@ const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The number of members of etcd, in a spec.
 pub(crate) const MEMBERS: &str = "/globalTopoServer/managedSpec/replicas";
 const ONLY_NEEDED: &str = "databases.onlyNeededComponents";
-/// Defaults that follow other fields, and make no other cluster.
-const DERIVED: [&str; 3] =
-    ["databases.backupVolumeSize", "databases.backupVolumeFollowsData", "databases.images.pgctld"];
+/// Fields that make no other cluster, because they follow other fields or have no effect.
+const DERIVED: [&str; 4] = [
+    "databases.backupVolumeSize",
+    "databases.backupVolumeFollowsData",
+    "databases.images.pgctld",
+    "workloadRevision",
+];
 
 /// The warnings about an update of `old` to `new`, which lacks only the defaults of this update. `manifests` are the
 /// specs that were written for the new and the old cluster. Without them, the metadata tells which fields were written.
@@ -48,23 +52,16 @@ pub fn warnings(
     let known =
         differences(&former.unwrap_or_else(|| pruned(&before["spec"], &[&manifest])), &before["spec"]);
     let news = found.into_iter().filter(|(field, _)| !known.contains_key(field));
-    let warnings = news.map(|(field, [stored, anew])| warning(&field, &stored, &anew)).collect();
+    let warnings = news.map(|(field, stored)| warning(&field, &stored)).collect();
     wrapped(noise::without_acknowledged(warnings, &new.object.metadata))
 }
 
-fn warning(field: &str, stored: &Value, anew: &Value) -> Warning {
-    let text = |value: &Value| shorten(&value.to_string(), 80).into_owned();
-    let message = if stored.is_null() {
-        format!(
-            "this manifest would create a cluster with {field}: {}, which this one lacks; set that field",
-            text(anew)
-        )
-    } else {
-        format!(
-            "this manifest would create another cluster than this one; add {field}: {} to it",
-            text(stored)
-        )
-    };
+fn warning(field: &str, stored: &Value) -> Warning {
+    let stored = stored.to_string();
+    let message = format!(
+        "this manifest would create another cluster than this one; add {field}: {} to it",
+        shorten(&stored, 80)
+    );
     Warning { rule: Some(W52.id), field: Some(format!("spec.{field}")), message }
 }
 
@@ -103,8 +100,8 @@ fn defaulted(spec: &Value, old: &Value) -> Value {
     object["spec"].take()
 }
 
-/// The stored and the new value of each field in which a cluster differs from the one that its manifest creates.
-fn differences(manifest: &Value, stored: &Value) -> BTreeMap<String, [Value; 2]> {
+/// The stored value of each field in which a cluster differs from the one that its manifest creates.
+fn differences(manifest: &Value, stored: &Value) -> BTreeMap<String, Value> {
     let mut found = BTreeMap::new();
     compare([stored, &defaulted(manifest, &Value::Null)], "", &mut found);
     // The defaults of etcd follow from that field.
@@ -115,7 +112,7 @@ fn differences(manifest: &Value, stored: &Value) -> BTreeMap<String, [Value; 2]>
     found
 }
 
-fn compare([stored, anew]: [&Value; 2], path: &str, found: &mut BTreeMap<String, [Value; 2]>) {
+fn compare([stored, anew]: [&Value; 2], path: &str, found: &mut BTreeMap<String, Value>) {
     if stored.is_object() || anew.is_object() {
         for name in [stored, anew].into_iter().filter_map(Value::as_object).flat_map(|map| map.keys()) {
             let (values, dot) = ([&stored[name], &anew[name]], if path.is_empty() { "" } else { "." });
@@ -123,12 +120,11 @@ fn compare([stored, anew]: [&Value; 2], path: &str, found: &mut BTreeMap<String,
                 compare(values, &format!("{path}{dot}{name}"), found);
             }
         }
-    } else {
-        // A flag that is not stored is false.
-        let stored = if stored.is_null() && anew.is_boolean() { &Value::Bool(false) } else { stored };
-        if stored != anew {
-            found.insert(path.to_owned(), [stored.clone(), anew.clone()]);
-        }
+    } else if !stored.is_null() {
+        found.insert(path.to_owned(), stored.clone());
+    } else if path == ONLY_NEEDED && *anew == true {
+        // Every other absent field means what a new cluster gets.
+        found.insert(path.to_owned(), Value::Bool(false));
     }
 }
 

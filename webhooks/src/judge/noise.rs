@@ -7,7 +7,7 @@ use crate::document::Document;
 use crate::engine::rule_set::{Checked, RuleSet};
 use crate::knowledge::lookup::Lookup;
 use crate::report::{Warning, quote};
-use crate::rules::{DANGERS, RULES, WARNINGS, acknowledged};
+use crate::rules::{DANGERS, RETIRED, RULES, WARNINGS, acknowledged};
 
 /// The warnings about an update, without those that an update without any change would cause too. Warnings about
 /// danger to data stay.
@@ -35,7 +35,9 @@ pub(super) fn without_acknowledged(mut warnings: Vec<Warning>, metadata: &Object
 /// The same, with a warning if the annotation names something else.
 pub(super) fn unacknowledged(warnings: Vec<Warning>, metadata: &ObjectMeta) -> Vec<Warning> {
     let mut warnings = without_acknowledged(warnings, metadata);
-    let is_rule = |id: &str| RULES.iter().chain(WARNINGS).any(|rule| rule.id.eq_ignore_ascii_case(id));
+    let is_rule = |id: &str| {
+        RULES.iter().chain(WARNINGS).map(|rule| rule.id).chain(RETIRED).any(|it| it.eq_ignore_ascii_case(id))
+    };
     let unknown = acknowledged(metadata).find(|id| !is_rule(id));
     warnings.extend(unknown.map(|id| Warning {
         rule: None,
@@ -68,11 +70,11 @@ mod tests {
     fn an_update_repeats_only_warnings_about_data() {
         let old =
             edited(small(), &[edit(SHORT, "/spec/postgresql", json!({"parameters": {"fsync": "off"}}))]);
-        assert!(warned(&old, None).is_superset(&["B06", "W10", "W31"].into()));
+        assert!(warned(&old, None).is_superset(&["W10", "W31"].into()));
         let paused = edited(old.clone(), &[edit("/spec", "/paused", json!(true))]);
-        assert_eq!(warned(&paused, Some(&old)), ["B06", "W23", "W31", "W43", "W46"].into());
+        assert_eq!(warned(&paused, Some(&old)), ["W23", "W31"].into());
         let floating = edited(old.clone(), &[edit(SHORT, "/spec/postgresExporter", json!({"image": "x"}))]);
-        assert_eq!(warned(&floating, Some(&old)), ["B06", "W02", "W23", "W31", "W43", "W46"].into());
+        assert_eq!(warned(&floating, Some(&old)), ["W02", "W23", "W31"].into());
     }
 
     #[test]
@@ -80,7 +82,8 @@ mod tests {
         let with =
             |ids: &str| edited(small(), &[edit("/metadata", "/annotations", json!({ACKNOWLEDGE: ids}))]);
         let all = warned(&small(), None);
-        assert_eq!(&all - &warned(&with("w10, B06,W31"), None), ["B06", "W10"].into());
+        assert_eq!(&all - &warned(&with("w10, W06,W31"), None), ["W06", "W10"].into());
+        assert_eq!(warned(&with(&RETIRED.join(",")), None), all);
         assert_eq!(&warned(&with("W1O"), None) - &all, ["none"].into());
     }
 }

@@ -5,7 +5,6 @@ use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{
     MAX_WAL_SENDERS, TableGroupSource, is_single, section_is_managed, topology_is_managed,
 };
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultigresClusterSpec, PoolType};
 
 use crate::document::path::Path;
@@ -83,26 +82,6 @@ fn few_instances(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     }
 }
 
-rule!(
-    /// Before `workloadRevision` 6, the orchestrators may elect a primary in a `readOnly` pool.
-    W07 = cluster: read_only_pools
-);
-
-fn read_only_pools(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    if Feature::Readers.is_in(cx.new.spec().workload_revision) {
-        return;
-    }
-    for (database, group) in cx.new.groups() {
-        for pool in group.pools.iter().filter(|pool| pool.type_ == PoolType::ReadOnly) {
-            report.warn(format!(
-                "readOnly pool {} of {} may become primary: set workloadRevision to 6",
-                quote(&pool.name),
-                quote(&database.template.name)
-            ));
-        }
-    }
-}
-
 /// The table groups of databases whose pools are all known.
 pub(super) fn each_known_group<'c>(
     cx: &'c ClusterContext<'c>,
@@ -166,23 +145,13 @@ mod tests {
         let many: &[&str] = &[
             "\"full/default\" has 7 instances, but only 5 standbys can follow a primary: raise max_wal_senders",
         ];
-        let sized = || edit("/spec/databases", "/postgresql", json!({"sizing": "Auto"}));
+        let fixed = || edit("/spec/databases", "/postgresql", json!({"sizing": "None"}));
         create(
             "W25",
             &[
-                (vec![replicas(json!(5))], &[]),
-                (vec![replicas(json!(6))], many),
-                (vec![replicas(json!(6)), sized()], &[]),
-            ],
-        );
-        create(
-            "W07",
-            &[
-                (
-                    vec![],
-                    &["readOnly pool \"reports\" of \"full\" may become primary: set workloadRevision to 6"],
-                ),
-                (vec![edit("/spec", "/workloadRevision", json!(6))], &[]),
+                (vec![replicas(json!(5)), fixed()], &[]),
+                (vec![replicas(json!(6)), fixed()], many),
+                (vec![replicas(json!(6))], &[]),
             ],
         );
     }

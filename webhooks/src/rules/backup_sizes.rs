@@ -2,8 +2,8 @@
 
 use multigres_crds::quantity::{Nanos, Quantity};
 use multigres_crds::resolve::{
-    backup_limit, backup_setting, configured_backup_location, gibibytes, has_backup_server, is_single,
-    kept_full_backups, suitable_size,
+    backup_limit, backup_schedules, backup_setting, configured_backup_location, gibibytes, has_backup_server,
+    is_single, kept_full_backups, suitable_size,
 };
 use multigres_crds::v1alpha1::{BackupRetention, BackupSchedule, VolumeClaimTemplate};
 
@@ -19,8 +19,7 @@ const TOLERANCE: i128 = 3;
 
 /// The schedules of a database, either its own or inherited.
 pub(super) fn schedules<'a>(view: &View<'a>, database: &Database<'a>) -> &'a [BackupSchedule] {
-    let written = backup_setting(view.spec(), &database.template.spec, |backup| backup.schedules.as_ref());
-    written.map_or(&[], Vec::as_slice)
+    backup_schedules(view.spec(), &database.template.spec)
 }
 
 /// The retention of a database, either its own or inherited.

@@ -7,7 +7,6 @@ pub(crate) mod server;
 use std::collections::BTreeSet;
 
 use multigres_crds::resolve::{backup_location, is_single};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{Backup, DurabilityPolicy, S3Backup, Truth};
 
 use self::bucket::{check_bucket, doubtful_server};
@@ -75,15 +74,14 @@ rule!(
 );
 
 rule!(
-    /// Once there may be data, the durability policy can only change from `AT_LEAST_1` to `AT_LEAST_2`, which needs
-    /// `workloadRevision` 8. The location of backups can then change only from `workloadRevision` 6 on, and their encryption only with it.
+    /// Once there may be data, the durability policy can only change from `AT_LEAST_1` to `AT_LEAST_2`. The encryption of
+    /// backups can then change only with their location.
     U11 = cluster: bootstrap_stays, child: backups_stay
 );
 
 fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let managed = manages_databases(&cx.new);
     let Some(old) = cx.old.as_ref().filter(|old| managed && manages_databases(old)) else { return };
-    let can_move = has(old, Feature::MovableRepository) && has(&cx.new, Feature::MovableRepository);
     let mut moves = Vec::new();
     cx.new.each_kept_database(old, |path, database, before| {
         if may_correct_database(cx, &database.template.name) {
@@ -94,15 +92,10 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let policy = |policy: Option<DurabilityPolicy>| policy.unwrap_or_default().as_str();
         let (is, was) = (policy(new.durability_policy), policy(before.durability_policy));
         let written = spec.field("durabilityPolicy");
-        // C12 tells the author of one instance without a policy to write it.
-        let is_omitted = database.groups.iter().all(|group| group.instances() == 1);
         let gets_standbys = is_single(before) && is == DurabilityPolicy::AtLeast2.as_str();
-        let can_grow = has(old, Feature::BackupServer) && has(&cx.new, Feature::BackupServer);
-        if is != was && old.knows(&written) && !(gets_standbys && (can_grow || is_omitted)) {
+        if is != was && old.knows(&written) && !gets_standbys {
             // In the short form, `instances` stands for the policy of a single instance.
-            let message = if gets_standbys {
-                "a single instance gets standbys only with newer pod templates; first set workloadRevision to 8".to_owned()
-            } else if is_single(new) {
+            let message = if is_single(new) {
                 "several instances cannot become one; set it back, and restore the database to a new one".to_owned()
             } else {
                 format!(
@@ -115,16 +108,12 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let path = if own { FieldPath::from(&spec.field("backup")) } else { FieldPath::from(&BACKUP) };
         if knows_backup(old, &spec) && knows_backup(&cx.new, &spec) {
             let (is, was) = (backup_location(cx.new.spec(), new), backup_location(old.spec(), before));
-            if check_move(path, is, was, can_move, report) {
+            if check_move(path, is, was, report) {
                 moves.push(Move { database: &database.template.name, new: is, old: was });
             }
         }
     });
     announce(&moves, report);
-}
-
-fn has(view: &View<'_>, feature: Feature) -> bool {
-    feature.is_in(view.spec().workload_revision)
 }
 
 fn knows_backup(view: &View<'_>, database: &Path<'_>) -> bool {
@@ -136,44 +125,25 @@ fn backups_stay(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(before) = old.spec
         && old.knows(&BACKUP)
         && old.initialized != Truth::False
+        && check_move(FieldPath::from(&BACKUP), &new.backup, &before.backup, report)
     {
-        let can_move =
-            before.pods.has(Feature::MovableRepository) && new.pods.has(Feature::MovableRepository);
-        if check_move(FieldPath::from(&BACKUP), &new.backup, &before.backup, can_move, report) {
-            announce(&[Move { database: &new.database, new: &new.backup, old: &before.backup }], report);
-        }
+        announce(&[Move { database: &new.database, new: &new.backup, old: &before.backup }], report);
     }
 }
 
-/// Refuses another location unless backups can move. Returns true if they do.
-fn check_move(
-    path: FieldPath,
-    new: &Backup,
-    old: &Backup,
-    can_move: bool,
-    report: &mut Reporter<'_>,
-) -> bool {
-    let (new, old) = (Location(new), Location(old));
-    if new == old {
-        if new.0.encryption_key().is_some() != old.0.encryption_key().is_some() {
-            let message = "the encryption of existing backups cannot change; move them with another keyPrefix or filesystem.name";
-            report.error(path, Reason::Forbidden, "encryptionKeySecretRef", message);
-        } else if new.0.encryption_key() != old.0.encryption_key() {
-            report.warn(
-                "encryptionKeySecretRef must lead to the same key as before, or nothing is archived any more",
-            );
-        }
-        return false;
-    }
-    if can_move {
+/// Refuses another encryption in the same location. Returns true if the backups move.
+fn check_move(path: FieldPath, new: &Backup, old: &Backup, report: &mut Reporter<'_>) -> bool {
+    if Location(new) != Location(old) {
         return true;
     }
-    let message = format!(
-        "backups cannot move from {old} to {new} in this revision; set workloadRevision to {} first, wait for the \
-         rollout, and then change the location",
-        Feature::MovableRepository.since()
-    );
-    report.error(path, Reason::Forbidden, new, message);
+    if new.encryption_key().is_some() != old.encryption_key().is_some() {
+        let message = "the encryption of existing backups cannot change; move them with another keyPrefix or filesystem.name";
+        report.error(path, Reason::Forbidden, "encryptionKeySecretRef", message);
+    } else if new.encryption_key() != old.encryption_key() {
+        report.warn(
+            "encryptionKeySecretRef must lead to the same key as before, or nothing is archived any more",
+        );
+    }
     false
 }
 
@@ -220,71 +190,38 @@ impl std::fmt::Display for Location<'_> {
 }
 
 rule!(
-    /// The certificate of an S3 service with an `endpoint` is not verified before `workloadRevision` 6, or with
-    /// `insecureSkipVerify`. `http://` needs pgBackRest 2.58.
+    /// With `insecureSkipVerify`, the certificate of an S3 service is not verified. `http://` needs pgBackRest 2.58.
     W27 = cluster: own_endpoints
 );
 
-/// Protection of the connections to an endpoint.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Protection {
-    Unencrypted,
-    /// The revision verifies no certificate.
-    Unverified,
-    Skipped,
-    PublicAuthority,
-    OwnAuthority,
-}
-
 fn own_endpoints(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let before = cx.old.as_ref().map_or_default(endpoints);
-    for &(endpoint, protection) in endpoints(&cx.new).difference(&before) {
-        let name = quote(endpoint);
-        report.warn(match protection {
-            Protection::Unencrypted => {
-                format!("backups go to {name} unencrypted, which needs pgBackRest 2.58 or later")
-            }
-            Protection::Unverified => format!(
-                "backups: the certificate of {name} is not verified, and its URLs have the bucket in the path"
-            ),
-            Protection::Skipped => format!(
-                "backups: any certificate of {name} is accepted; replace insecureSkipVerify with caSecretRef"
-            ),
-            Protection::PublicAuthority if before.contains(&(endpoint, Protection::Unverified)) => format!(
-                "backups: the certificate of {name} will be verified; a private authority needs caSecretRef"
-            ),
-            Protection::PublicAuthority | Protection::OwnAuthority => continue,
-        });
+    let before = cx.old.as_ref().map_or_default(weaknesses);
+    for warning in weaknesses(&cx.new).difference(&before) {
+        report.warn(warning.as_str());
     }
 }
 
-/// The endpoints at which the databases of a cluster have their backups.
-fn endpoints<'a>(view: &View<'a>) -> BTreeSet<(&'a str, Protection)> {
-    if !manages_databases(view) {
-        return BTreeSet::new();
-    }
-    let verifies = has(view, Feature::VerifiedBuckets);
-    let locations =
-        view.databases.iter().map(|database| backup_location(view.spec(), &database.template.spec));
-    locations.filter_map(|backup| endpoint_of(backup.s3.as_ref()?, verifies)).collect()
+/// The warnings about the connections to the buckets of a cluster.
+fn weaknesses(view: &View<'_>) -> BTreeSet<String> {
+    let databases = view.databases.iter().filter(|_| manages_databases(view));
+    let locations = databases.map(|database| backup_location(view.spec(), &database.template.spec));
+    locations.filter_map(|backup| weakness(backup.s3.as_ref()?)).collect()
 }
 
-/// The endpoint of a bucket and its protection. None for a verified bucket of AWS.
-fn endpoint_of(s3: &S3Backup, verifies: bool) -> Option<(&str, Protection)> {
-    let skips = verifies && s3.insecure_skip_verify == Some(true);
-    let endpoint = s3.endpoint.as_deref().or(skips.then_some("amazonaws.com"))?;
-    let protection = if endpoint.starts_with("http://") {
-        Protection::Unencrypted
-    } else if !verifies {
-        Protection::Unverified
-    } else if skips {
-        Protection::Skipped
-    } else if s3.ca_secret_ref.is_some() {
-        Protection::OwnAuthority
-    } else {
-        Protection::PublicAuthority
-    };
-    Some((endpoint, protection))
+fn weakness(s3: &S3Backup) -> Option<String> {
+    let endpoint = s3.endpoint.as_deref().unwrap_or("amazonaws.com");
+    if endpoint.starts_with("http://") {
+        return Some(format!(
+            "backups go to {} unencrypted, which needs pgBackRest 2.58 or later",
+            quote(endpoint)
+        ));
+    }
+    (s3.insecure_skip_verify == Some(true)).then(|| {
+        format!(
+            "backups: any certificate of {} is accepted; replace insecureSkipVerify with caSecretRef",
+            quote(endpoint)
+        )
+    })
 }
 
 #[cfg(test)]
@@ -361,36 +298,41 @@ mod tests {
     }
 
     #[test]
-    fn custom_s3_endpoints_cause_a_warning() {
+    fn unprotected_connections_to_buckets_cause_a_warning() {
         let at = |endpoint: &str| s3("endpoint", json!(endpoint));
+        let skip = |skip: bool| vec![edit("/spec/backup/s3", "/insecureSkipVerify", json!(skip))];
         let unmanaged = edit("/spec/databases", "/managed", json!(false));
-        let unverified = |endpoint: &str| {
-            format!(
-                "backups: the certificate of {endpoint:?} is not verified, and its URLs have the bucket in the path"
-            )
-        };
-        let (first, second) = (unverified("https://s3.example.com"), unverified("s3.example.org:9000"));
         let open = "backups go to \"http://s3:9000\" unencrypted, which needs pgBackRest 2.58 or later";
+        let skipped = "backups: any certificate of \"https://s3\" is accepted; replace insecureSkipVerify with caSecretRef";
+        let (plain, secure) = (|| shared(at("http://s3:9000")), || shared(at("https://s3")));
         create(
             "W27",
             &[
                 (vec![], &[]),
                 (shared(s3("keyPrefix", json!("a"))), &[]),
-                (shared(at("https://s3.example.com")), &[&first]),
-                (shared(at("http://s3:9000")), &[open]),
-                (
-                    [shared(at("https://s3.example.com")), own(at("s3.example.org:9000"))].concat(),
-                    &[&first, &second],
-                ),
-                ([shared(at("https://s3.example.com")), vec![unmanaged]].concat(), &[]),
+                (secure(), &[]),
+                (plain(), &[open]),
+                ([secure(), skip(true), own(at("http://s3:9000"))].concat(), &[open, skipped]),
+                ([plain(), vec![unmanaged]].concat(), &[]),
             ],
         );
-        let paused = || vec![edit("/spec", "/paused", json!(true))];
         update(
             "W27",
             &[
-                (shared(at("https://s3.example.com")), paused(), &[]),
-                (shared(at("https://s3.example.com")), own(at("s3.example.org:9000")), &[&second]),
+                (plain(), vec![edit("/spec", "/paused", json!(true))], &[]),
+                (secure(), skip(true), &[skipped]),
+            ],
+        );
+        let authority = || vec![edit("/spec/backup/s3", "/caSecretRef", json!({"name": "ca"}))];
+        create(
+            "C21",
+            &[
+                ([secure(), skip(true)].concat(), &[]),
+                ([secure(), skip(false), authority()].concat(), &[]),
+                (
+                    [secure(), skip(true), authority()].concat(),
+                    &["Forbidden spec.backup.s3.insecureSkipVerify"],
+                ),
             ],
         );
     }
@@ -409,14 +351,6 @@ mod tests {
                 (vec![], policy("MULTI_CELL_AT_LEAST_2"), &[&format!("Forbidden {path}.durabilityPolicy")]),
                 (policy("Nonsense"), policy("MULTI_CELL_AT_LEAST_2"), &[]),
                 (vec![], own(volume()), &[]),
-                (vec![], own(s3("keyPrefix", json!("a"))), &[&format!("Forbidden {path}.backup")]),
-                (own(s3("keyPrefix", json!("a"))), own(json!(null)), &[&format!("Forbidden {path}.backup")]),
-                (vec![], shared(s3("keyPrefix", json!("a"))), &["Forbidden spec.backup"]),
-                (
-                    shared(s3("keyPrefix", json!("a"))),
-                    shared(s3("credentialsSecretRef", json!({"name": "s"}))),
-                    &["Forbidden spec.backup"],
-                ),
                 (
                     shared(s3("keyPrefix", json!("a"))),
                     vec![edit("/spec/backup", "/s3/credentialsSecretRef", json!({"name": "s"}))],
@@ -456,12 +390,8 @@ mod tests {
         );
     }
 
-    fn revision(revision: i32) -> Vec<Edit> {
-        vec![edit("/spec", "/workloadRevision", json!(revision))]
-    }
-
     #[test]
-    fn backups_move_from_revision_6_on() {
+    fn a_move_of_backups_is_announced() {
         let bucket = |prefix: &str| own(s3("keyPrefix", json!(prefix)));
         let shard = |cluster: &Value| {
             let stored = edited(cluster.clone(), &[edit("/metadata", "/uid", json!("6f1b8a52"))]);
@@ -470,28 +400,20 @@ mod tests {
         };
         assert!(MOVE_STEPS.iter().all(|step| step.len() <= Report::MAX_WARNING));
         for (before, edits, target) in [
-            (revision(6), bucket("a"), Some("\"abc/a\" in \"eu-west-1\"")),
-            ([revision(6), bucket("a")].concat(), bucket("c"), Some("\"abc/c\" in \"eu-west-1\"")),
-            ([revision(6), bucket("a")].concat(), own(json!(null)), Some("a volume")),
-            (revision(5), [revision(6), bucket("a")].concat(), None),
-            (revision(6), [revision(5), bucket("a")].concat(), None),
+            (vec![], bucket("a"), "\"abc/a\" in \"eu-west-1\""),
+            (bucket("a"), bucket("c"), "\"abc/c\" in \"eu-west-1\""),
+            (bucket("a"), own(json!(null)), "a volume"),
         ] {
-            let told = target
-                .map(|to| format!("backups of \"short\" move to {to}, which must have none of them yet"));
-            let unprotected = format!("backups of \"short\" {}", PROTECTIONS[1].1);
-            let expected = |refusal: &'static str| match &told {
-                Some(told) if target == Some("a volume") => {
-                    vec![told.as_str(), unprotected.as_str(), MOVE_STEPS[0], MOVE_STEPS[1]]
-                }
-                Some(told) => vec![told.as_str(), MOVE_STEPS[0], MOVE_STEPS[1]],
-                None => vec![refusal],
-            };
+            let told = format!("backups of \"short\" move to {target}, which must have none of them yet");
+            let unprotected =
+                (target == "a volume").then(|| format!("backups of \"short\" {}", PROTECTIONS[1].1));
+            let expected: Vec<&str> =
+                [&*told].into_iter().chain(unprotected.as_deref()).chain(MOVE_STEPS).collect();
             let old = edited(small(), &before);
             let new = shard(&edited(old.clone(), &edits));
             let found = found_in_child::<MultiShard>("U11", &new, Some(&shard(&old)), &Offline);
-            assert_eq!(found, expected("Forbidden spec.backup"), "{edits:?}");
-            let of_cluster = expected("Forbidden spec.databases.templates[0].spec.backup");
-            update("U11", &[(before, edits, of_cluster.as_slice())]);
+            assert_eq!(found, expected, "{edits:?}");
+            update("U11", &[(before, edits, expected.as_slice())]);
         }
     }
 
@@ -509,40 +431,11 @@ mod tests {
             (on_volume(key()), encrypted(), [false, false]),
         ] {
             // The database's own location replaces the shared one as a whole, with its key.
-            let old = edited(small(), &[revision(8), shared(before)].concat());
+            let old = edited(small(), &shared(before));
             let told = found("U11", &edited(old.clone(), &own(after)), Some(&old), &Offline);
             let ended =
                 PROTECTIONS.map(|(_, warning)| told.contains(&format!("backups of \"short\" {warning}")));
             assert_eq!(ended, expected, "{told:?}");
         }
-    }
-
-    #[test]
-    fn certificates_are_verified_from_revision_6_on() {
-        let at = |number: i32| [revision(number), shared(s3("endpoint", json!("https://s3")))].concat();
-        let skip = |skip: bool| vec![edit("/spec/backup/s3", "/insecureSkipVerify", json!(skip))];
-        let authority = || vec![edit("/spec/backup/s3", "/caSecretRef", json!({"name": "ca"}))];
-        let skipped = "backups: any certificate of \"https://s3\" is accepted; replace insecureSkipVerify with caSecretRef";
-        let verified = "backups: the certificate of \"https://s3\" will be verified; a private authority needs caSecretRef";
-        create("W27", &[(at(6), &[]), ([at(6), skip(true)].concat(), &[skipped])]);
-        update(
-            "W27",
-            &[
-                (at(5), revision(6), &[verified]),
-                (at(5), [revision(6), authority()].concat(), &[]),
-                (at(5), [revision(6), skip(true)].concat(), &[skipped]),
-                (at(6), skip(true), &[skipped]),
-                (shared(s3("endpoint", json!("http://s3"))), revision(6), &[]),
-                (shared(s3("keyPrefix", json!("a"))), revision(6), &[]),
-            ],
-        );
-        create(
-            "C21",
-            &[
-                ([at(6), skip(true)].concat(), &[]),
-                ([at(6), skip(false), authority()].concat(), &[]),
-                ([at(6), skip(true), authority()].concat(), &["Forbidden spec.backup.s3.insecureSkipVerify"]),
-            ],
-        );
     }
 }

@@ -327,7 +327,7 @@ mod tests {
     fn backups_must_not_move_to_the_location_of_another_cluster() {
         let at = |bucket: &str| {
             let backup = json!({"s3": {"bucket": bucket, "region": "r"}});
-            vec![edit("/spec", "/workloadRevision", json!(6)), edit("/spec", "/backup", backup)]
+            vec![edit("/spec", "/backup", backup)]
         };
         let (old, new) = (cluster("ns", "c", &at("a")), cluster("ns", "c", &at("b")));
         let others = Others::with("other", "c", &at("b"));

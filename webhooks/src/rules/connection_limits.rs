@@ -20,7 +20,7 @@ fn low_limits(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         for (index, role) in spec.roles.iter().enumerate() {
             let Some(limit) = role.connection_limit else { continue };
             let pool = pooled_connections(MAX_CONNECTIONS.of(cluster, spec), is_direct(cluster, spec));
-            if limit < pool && role.connection.or(connection(cluster, spec)) != Some(Connection::Direct) {
+            if limit < pool && role.connection.unwrap_or(connection(cluster, spec)) != Connection::Direct {
                 let message = format!(
                     "role {}: sessions fail above connectionLimit {limit} instead of waiting; use at least {pool}",
                     quote(&role.name)

@@ -31,7 +31,7 @@ fn gateways(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 fn gateways_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(shard) = cx.new.spec
         && shard.database_record.is_some()
-        && Connection::Gateway.is_used(shard.connection, shard.roles())
+        && Connection::Gateway.is_used(shard.connection.unwrap_or_default(), shard.roles())
     {
         report.warn(RISK);
     }
@@ -88,7 +88,7 @@ mod tests {
         create(
             "W43",
             &[
-                (vec![], &[RISK]),
+                (vec![], &[]),
                 (vec![all("Direct")], &[]),
                 (vec![all("Gateway")], &[RISK]),
                 (vec![all("Direct"), edit(SHORT, "/spec/connection", json!("Gateway"))], &[RISK]),

@@ -2,7 +2,6 @@
 
 use multigres_crds::labels;
 use multigres_crds::resolve::is_single;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultigresClusterStatus, StringMap};
 
 use crate::engine::rule::ClusterContext;
@@ -37,12 +36,9 @@ fn has_volumes_of_others(view: &View<'_>, lookup: &dyn Lookup) -> bool {
     count(None) > view.databases.iter().map(|database| count(Some(&database.template.name))).sum()
 }
 
-/// True if U11 keeps a database from becoming a single instance, or, without `single`, from getting standbys.
-pub(super) fn cannot_become(cx: &ClusterContext<'_>, database: &str, single: bool) -> bool {
+/// True if U11 keeps a database from becoming a single instance.
+pub(super) fn cannot_become_single(cx: &ClusterContext<'_>, database: &str) -> bool {
     let mut before = cx.old.iter().flat_map(|old| &old.databases);
-    let can_grow =
-        cx.old.iter().chain([&cx.new]).all(|it| Feature::BackupServer.is_in(it.spec().workload_revision));
-    before.any(|old| old.template.name == database && is_single(&old.template.spec) != single)
-        && (single || !can_grow)
+    before.any(|old| old.template.name == database && !is_single(&old.template.spec))
         && !may_correct_database(cx, database)
 }

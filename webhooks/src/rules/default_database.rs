@@ -12,6 +12,10 @@ use crate::rules::text::advice;
 
 pub(super) const PATH: Path<'static> = Path::new("spec.databases.defaultDatabase");
 
+fn written<'a>(view: &View<'a>) -> Option<&'a str> {
+    view.spec().databases.as_ref()?.default_database.as_deref()
+}
+
 rule!(
     /// An update that first sets `defaultDatabase` names a database of the cluster. That database may be removed later, so
     /// a new cluster only gets a warning.
@@ -19,9 +23,9 @@ rule!(
 );
 
 fn names_a_database(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let Some(name) = default_database(cx.new.spec()) else { return };
+    let Some(name) = written(&cx.new) else { return };
     let has_it = |view: &View<'_>| view.databases.iter().any(|database| database.template.name == name);
-    let was_known = |old: &View<'_>| default_database(old.spec()).is_some() || has_it(old);
+    let was_known = |old: &View<'_>| written(old).is_some() || has_it(old);
     let mut paths = cx.new.databases.iter().map(Database::path);
     if has_it(&cx.new)
         || cx.old.as_ref().is_some_and(was_known)
@@ -47,9 +51,12 @@ rule!(
 );
 
 fn stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let Some(before) = cx.old.as_ref().and_then(|old| default_database(old.spec())) else { return };
-    let Some(databases) = &cx.new.spec().databases else { return };
-    let new = databases.default_database.as_deref();
+    let old = cx.old.as_ref().filter(|old| written(old) != written(&cx.new) && !old.shares_gateways());
+    let Some(before) = old.and_then(|old| default_database(old.spec())) else { return };
+    if cx.new.spec().databases.is_none() {
+        return;
+    }
+    let new = default_database(cx.new.spec());
     let exists = cx.new.databases.iter().any(|database| Some(database.template.name.as_str()) == new);
     if new != Some(before) && !(exists && may_correct_cluster(cx)) {
         let (before, new) = (quote(before), new.map_or_else(|| "none".to_owned(), quote));
@@ -79,11 +86,14 @@ mod tests {
             (None, "a", true, true),
             (None, "*b a b/tg/2", true, true),
             (Some("a"), "*a b", true, true),
-            (Some("a"), "*b a b", true, true),
-            (Some("a"), "*c a b", false, true),
+            (Some("a"), "*b a b", true, false),
+            (Some("a b"), "*a a b", true, true),
+            (Some("a b"), "*b a b", true, true),
+            (Some("a b"), "*c a b", false, true),
             (Some("*a b"), "*a b c", true, true),
             (Some("*a a b"), "*b a b", true, false),
-            (Some("*a a b"), "a b", true, false),
+            (Some("*a a b"), "a b", true, true),
+            (Some("*a a b"), "b a", true, false),
         ] {
             let (before, after) = (old.map(with_databases), with_databases(new));
             for (rule, holds, reason) in [("C32", exists, "NotFound"), ("U16", stays, "Invalid")] {

@@ -4,7 +4,6 @@ use std::collections::HashSet;
 
 use multigres_crds::defaults::ALL_KEYS;
 use multigres_crds::resolve::is_direct;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{Connection, RoleAttribute};
 
 use crate::document::path::Path;
@@ -15,14 +14,12 @@ use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::report::{Reason, quote};
 use crate::rules::imports::is_sharded;
 
-pub(super) const OLD_REVISION: &str =
-    "needs workloadRevision 7 or later; raise it, which restarts the pods once";
 const NOT_DIRECT: &str =
     "gateways serve only the main database; set connection: Direct for it, or for one of its roles";
 const SHARDED: &str = "cannot be spread over several shards; list them in a database with one shard";
 
 rule!(
-    /// Further databases need `workloadRevision` 7, direct connections and a single shard. Their names are unique on the instances, and no role has `replication`, with which it could read them all.
+    /// Further databases need direct connections and a single shard. Their names are unique on the instances, and no role has `replication`, with which it could read them all.
     L06 = cluster: of_cluster, child: of_shard
 );
 
@@ -31,7 +28,6 @@ fn of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     cx.new.each_database(|path, database| {
         let needs = [
             (!is_sharded(&database.groups), SHARDED),
-            (Feature::PoolerRole.is_in(cluster.workload_revision), OLD_REVISION),
             (is_direct(cluster, &database.template.spec), NOT_DIRECT),
         ];
         check(&path.field("spec"), &Contents::of(database.template), &needs, report);
@@ -42,7 +38,6 @@ fn of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(spec) = cx.new.spec {
         let needs = [
             (spec.shard == ALL_KEYS, SHARDED),
-            (spec.pods.has(Feature::PoolerRole), OLD_REVISION),
             (spec.is_direct(), NOT_DIRECT),
             (spec.database_record.is_some(), "only a shard with databaseRecord has roles; add it"),
         ];
@@ -91,7 +86,6 @@ mod tests {
     fn further_databases_get_their_own_rules_and_those_of_the_main_one() {
         let further = json!([{"name": "wiki", "roles": [{"name": "wiki", "access": "owner"}]}]);
         let valid = vec![
-            edit("/spec", "/workloadRevision", json!(7)),
             edit(FULL, "/spec/connection", json!("Direct")),
             edit(FULL, "/spec/roles", json!([{"name": "app", "access": "owner"}])),
             edit(FULL, "/spec/furtherDatabases", further),
@@ -100,7 +94,6 @@ mod tests {
         let own_secret = json!({"name": "c-full-wiki-connection", "key": "password"});
         let labels = json!({"labels": {"multigres.com/role": "a"}});
         for (rule, change, reason, field) in [
-            ("L06", edit("/spec", "/workloadRevision", json!(6)), "Forbidden", ""),
             ("L06", edit(FULL, "/spec/connection", json!("Gateway")), "Forbidden", ""),
             ("L06", edit(FULL, "/spec/tableGroups/0/partitioning/shards", json!(2)), "Forbidden", ""),
             ("L06", wiki("name", json!("full")), "Duplicate", "[0].name"),

@@ -4,7 +4,7 @@ use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresClusterSpec};
 
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
-use crate::engine::view::{Database, View};
+use crate::engine::view::Database;
 
 rule!(
     /// The replacement of lost instances deletes data volumes.
@@ -12,18 +12,17 @@ rule!(
 );
 
 fn volumes_that_may_be_deleted(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let shared = |spec: &MultigresClusterSpec| spec.databases.as_ref()?.replace_lost_instances;
-    let (new, old) = (cx.new.spec(), cx.old.as_ref().map(View::spec));
-    let was_shared = old.is_some_and(|old| shared(old) == Some(true));
+    // It is the default, so only an update that turns it on is worth a warning.
+    let Some((old, new)) = cx.old.as_ref().map(|old| (old.spec(), cx.new.spec())) else { return };
+    let is_shared = |spec: &MultigresClusterSpec| {
+        spec.databases.as_ref().and_then(|it| it.replace_lost_instances).unwrap_or(true)
+    };
     let begins = |database: &Database<'_>| {
         let DatabaseTemplate { name, spec, .. } = database.template;
-        match old.and_then(|old| Some(old.replaces_lost_instances(&old.database(name)?.spec))) {
-            Some(did) => !did && new.replaces_lost_instances(spec),
-            None => !was_shared && spec.replace_lost_instances == Some(true),
-        }
+        let did = old.database(name).map_or(is_shared(old), |it| old.replaces_lost_instances(&it.spec));
+        !did && new.replaces_lost_instances(spec)
     };
-    // The shared field of a new cluster is a default, so only an update that turns it on is worth a warning.
-    if (old.is_some() && !was_shared && shared(new) == Some(true)) || cx.new.databases.iter().any(begins) {
+    if (!is_shared(old) && new.databases.is_some() && is_shared(new)) || cx.new.databases.iter().any(begins) {
         report.warn("replaceLostInstances: the volume of an instance that cannot follow the primary is deleted and restored from a backup");
         report.warn("replaceLostInstances: data that exists only on that volume is lost; until it is restored, one copy is missing");
     }
@@ -49,21 +48,17 @@ mod tests {
         assert!(warnings.iter().all(|warning| warning.len() <= 120));
         create(
             "W22",
-            &[
-                (vec![], &[]),
-                (vec![allow(false)], &[]),
-                (vec![share(true)], &[]),
-                (vec![allow(true)], warnings),
-            ],
+            &[(vec![], &[]), (vec![allow(false)], &[]), (vec![share(true)], &[]), (vec![allow(true)], &[])],
         );
         update(
             "W22",
             &[
-                (vec![], vec![allow(true)], warnings),
+                (vec![], vec![allow(true)], &[]),
+                (vec![share(false)], vec![allow(true)], warnings),
                 (vec![allow(false)], vec![allow(true)], warnings),
                 (vec![allow(true)], vec![edit("/spec", "/deletionProtection", json!(true))], &[]),
                 (vec![allow(true)], vec![allow(false)], &[]),
-                (vec![], vec![share(true)], warnings),
+                (vec![], vec![share(true)], &[]),
                 (vec![share(false)], vec![share(true)], warnings),
                 (vec![share(true)], vec![allow(true)], &[]),
                 (vec![share(true), allow(false)], vec![allow(true)], warnings),

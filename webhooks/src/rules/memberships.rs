@@ -37,7 +37,7 @@ const NEEDS_ITSELF: &str = "has no effect while the sessions of owners act as th
 
 /// True unless the sessions of owners act as their group.
 pub(super) fn has_own_owners(spec: &MultigresClusterSpec) -> bool {
-    spec.databases.as_ref().and_then(|databases| databases.owners_act_as) == Some(OwnersActAs::Themselves)
+    spec.owners_act_as() == OwnersActAs::Themselves
 }
 
 /// The lowest known version of PostgreSQL among the pools.

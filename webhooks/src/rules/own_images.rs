@@ -1,7 +1,6 @@
 //! Rules for PostgreSQL images that run pgctld and pgBackRest of another image.
 
 use multigres_crds::resolve::{pgctld_image, postgres_image};
-use multigres_crds::revision::Feature;
 
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
@@ -10,7 +9,6 @@ use crate::rules::images::{PostgresImage, Reference, used_by_pools};
 
 rule!(
     /// A PostgreSQL image needs pgctld and pgBackRest: its own, or those of `images.pgctld`, which run only on Debian.
-    /// Those of CloudNativePG need `workloadRevision` 7, which adds user 999 and the locale `en_US.UTF-8`.
     W26 = cluster: missing_pgctld
 );
 
@@ -19,11 +17,8 @@ fn missing_pgctld(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         postgres: postgres_image(spec, database, pool),
         pgctld: pgctld_image(spec, database, pool),
     });
-    let spec = cx.new.spec();
-    let adds_locale = Feature::AnyUser.is_in(spec.workload_revision);
-    let adds_user = adds_locale || spec.assigned_user_ids == Some(true);
     for (images, (database, _)) in images {
-        if let Some(problem) = images.problem(adds_user, adds_locale) {
+        if let Some(problem) = images.problem() {
             report.warn(format!("image {problem} ({})", quote(&database.template.name)));
         }
     }
@@ -39,15 +34,13 @@ struct Images<'a> {
 
 impl Images<'_> {
     /// Explains why pods cannot be expected to start with these images, according to their names.
-    fn problem(&self, adds_user: bool, adds_locale: bool) -> Option<String> {
+    fn problem(&self) -> Option<String> {
         let is_brought = self.pgctld.is_some();
         let image = self.pgctld.unwrap_or(self.postgres);
         let reference = Reference::split(image);
         let lacks =
             |programs: &str| format!("{} lacks {programs}: set databases.images.pgctld", quote(image));
         let is_stock = is_brought || reference.is_stock_postgres();
-        let postgres = Reference::split(self.postgres);
-        let lacks_locale = !adds_locale && postgres.tag().is_some_and(|tag| tag.contains("-minimal"));
         let problem = if is_stock && PostgresImage::named(self.postgres).is_not_debian() {
             let verb = if PostgresImage::named(self.postgres).may_be_ubuntu() { "may" } else { "will" };
             Some(format!(
@@ -58,12 +51,6 @@ impl Images<'_> {
             Some(lacks("pgctld and pgBackRest"))
         } else if is_brought && reference.is_copy_of("multigres") {
             Some(lacks("pgctld"))
-        } else if postgres.is_cloudnative() && (lacks_locale || !adds_user) {
-            let missing = if lacks_locale { "locale en_US.UTF-8" } else { "user 999" };
-            Some(format!(
-                "of CloudNativePG lacks {missing}: set workloadRevision to {}",
-                Feature::AnyUser.since()
-            ))
         } else {
             None
         };
@@ -92,7 +79,9 @@ mod tests {
             "W26",
             &[
                 (vec![], &[]),
-                (stock(), &[lacking]),
+                (stock(), &[]),
+                (shared("postgres:17", "postgres:17"), &[lacking]),
+                (shared("ghcr.io/cloudnative-pg/postgresql:17-minimal-trixie", pgctld), &[]),
                 ([shared(pgctld, pgctld), stock()].concat(), &[]),
                 (
                     shared("pgvector/pgvector:pg17", "pgvector/pgvector:pg17"),
@@ -107,30 +96,7 @@ mod tests {
                     ],
                 ),
                 // An image that is built for Multigres may have any name.
-                (
-                    vec![edit("", "/spec/databases/images", json!({"postgres": "example.com/postgres:17"}))],
-                    &[],
-                ),
-            ],
-        );
-    }
-
-    #[test]
-    fn an_image_of_cloudnativepg_needs_its_locales_and_revision_7() {
-        let with = |tag: &str, revision: i32| {
-            let mut edits = shared(&format!("ghcr.io/cloudnative-pg/postgresql:{tag}"), "a/pgctld:v0.1.0");
-            edits.push(edit("/spec", "/workloadRevision", json!(revision)));
-            edits
-        };
-        let user = "image of CloudNativePG lacks user 999: set workloadRevision to 7 (\"short\")";
-        let locale = "image of CloudNativePG lacks locale en_US.UTF-8: set workloadRevision to 7 (\"short\")";
-        create(
-            "W26",
-            &[
-                (with("17-standard-trixie", 7), &[]),
-                (with("17.5", 6), &[user]),
-                (with("17-minimal-trixie", 7), &[]),
-                (with("17-minimal-trixie", 6), &[locale]),
+                (shared("example.com/postgres:17", "example.com/postgres:17"), &[]),
             ],
         );
     }
@@ -138,7 +104,7 @@ mod tests {
     #[test]
     fn an_image_not_based_on_debian_causes_a_warning() {
         let pgctld = "ghcr.io/multigres/pgctld:v0.1.0";
-        let alpine = vec![edit("", "/spec/databases/images", json!({"postgres": "example.com/a:17-alpine"}))];
+        let alpine = shared("example.com/a:17-alpine", "example.com/a:17-alpine");
         create(
             "W26",
             &[

@@ -5,7 +5,6 @@ use std::net::IpAddr;
 
 use multigres_crds::range::Range;
 use multigres_crds::resolve::connection;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
     Connection, DatabaseRole, DatabaseTemplate, HbaMethod, HbaRule, HbaType, MultigresClusterSpec,
     RoleAccess, RoleAttribute,
@@ -16,7 +15,6 @@ use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::report::{Reason, and_more, quote};
-use crate::rules::further_databases::OLD_REVISION;
 use crate::rules::memberships::has_own_owners;
 use crate::rules::ways::has_gateways;
 use crate::syntax::{MAX_NAME, is_name};
@@ -25,31 +23,23 @@ use crate::syntax::{MAX_NAME, is_name};
 const KEYWORDS: [&str; 5] = ["all", "replication", "samegroup", "samerole", "sameuser"];
 
 rule!(
-    /// `pgHba` needs `workloadRevision` 7. Its rules have plain names and valid ranges, name no role of the components, and do not lift a demand for TLS.
+    /// The rules of `pgHba` have plain names and valid ranges, name no role of the components, and do not lift a demand for TLS.
     L07 = cluster: of_cluster, child: of_shard
 );
 
 fn of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     cx.new.each_database(|path, database| {
-        check(
-            &path.field("spec.pgHba"),
-            &database.template.spec.pg_hba,
-            cx.new.spec().workload_revision,
-            report,
-        );
+        check(&path.field("spec.pgHba"), &database.template.spec.pg_hba, report);
     });
 }
 
 fn of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(spec) = cx.new.spec {
-        check(&Path::new("spec.pgHba"), &spec.pg_hba, spec.pods.workload_revision, report);
+        check(&Path::new("spec.pgHba"), &spec.pg_hba, report);
     }
 }
 
-fn check(list: &Path<'_>, rules: &[HbaRule], revision: Option<i32>, report: &mut Reporter<'_>) {
-    if !rules.is_empty() && !Feature::PoolerRole.is_in(revision) {
-        report.error(list, Reason::Forbidden, "", OLD_REVISION);
-    }
+fn check(list: &Path<'_>, rules: &[HbaRule], report: &mut Reporter<'_>) {
     for (index, rule) in rules.iter().enumerate() {
         let mut refuse = |field: &str, value: &str, problem: &str| {
             report.error(
@@ -179,7 +169,7 @@ fn lockout(cluster: &MultigresClusterSpec, template: &DatabaseTemplate) -> Optio
                 continue;
             };
             let is_direct = database != template.name
-                || first.connection.or(connection(cluster, &template.spec)) == Some(Connection::Direct);
+                || first.connection.unwrap_or(connection(cluster, &template.spec)) == Connection::Direct;
             let types: &[HbaType] =
                 if is_direct { &[HbaType::Host, HbaType::HostSsl] } else { &[HbaType::Local] };
             if is_rejected(template, types, database, &role.name) {
@@ -251,11 +241,8 @@ mod tests {
             "/spec/pgHba",
             json!([{"type": "host", "address": "::1/128", "method": "scram-sha-256"}]),
         );
-        let valid = vec![edit("/spec", "/workloadRevision", json!(7)), rules.clone()];
-        create(
-            "L07",
-            &[(valid.clone(), &[]), (vec![rules], &["Forbidden spec.databases.templates[0].spec.pgHba"])],
-        );
+        let valid = vec![rules];
+        create("L07", &[(valid.clone(), &[])]);
         for (field, value, wrong) in [
             ("type", json!("hostnossl"), "type"),
             ("type", json!("local"), "address"),

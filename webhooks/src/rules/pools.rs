@@ -14,7 +14,7 @@ use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::{CELLS, Database};
 use crate::knowledge::lookup::Known;
 use crate::report::{Reason, quote};
-use crate::rules::corrections::cannot_become;
+use crate::rules::corrections::cannot_become_single;
 use crate::rules::text::{alternatives, count, suggestion};
 
 /// Maximum number of pools in the schema of a MultiShard.
@@ -180,7 +180,7 @@ fn enough_instances(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             let eligible = || group.pools.iter().filter(|pool| pool.type_ == PoolType::Replica);
             let Some(first) = eligible().next().or(group.pools.first()) else { continue };
             let instances = eligible().map(|pool| (pool.cell, pool.fields.replicas()));
-            let is_fixed = || cannot_become(cx, &database.template.name, true);
+            let is_fixed = || cannot_become_single(cx, &database.template.name);
             if let Some((field, found, message)) = shortage(policy, instances, is_fixed) {
                 let pool =
                     if field == "cell" { database.entry_path(first) } else { database.pool_path(first) };

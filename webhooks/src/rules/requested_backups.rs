@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use multigres_crds::names;
-use multigres_crds::resolve::backup_setting;
+use multigres_crds::resolve::backup_schedules;
 use multigres_crds::v1alpha1::{BackupReclaimPolicy, BackupType, MultigresBackup, MultigresBackupStatus};
 
 use crate::document::object::Object;
@@ -151,7 +151,7 @@ fn taken_name<'a>(cx: &BackupContext<'a>) -> Option<(&'a str, String)> {
     let (_, minute) = name.rsplit_once('-')?;
     let cluster = cx.lookup.cluster(namespace(cx.new), &spec.cluster)?;
     let database = cluster.spec.database(&spec.database)?;
-    let schedules = backup_setting(&cluster.spec, &database.spec, |backup| backup.schedules.as_ref())?;
+    let schedules = backup_schedules(&cluster.spec, &database.spec);
     let is_its =
         |schedule: &&str| names::scheduled_backup(&spec.cluster, &spec.database, schedule, minute) == name;
     let schedule = schedules.iter().map(|schedule| schedule.name.as_str()).find(is_its)?;

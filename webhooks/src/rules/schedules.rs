@@ -7,9 +7,8 @@ use std::collections::BTreeSet;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
-use multigres_crds::defaults::{BACKUP_CRON, DIFFERENTIAL_BACKUPS, FULL_BACKUPS};
+use multigres_crds::defaults::BACKUP_CRON;
 use multigres_crds::names::is_dns_label;
-use multigres_crds::revision::Feature;
 use multigres_crds::schedule::{self, Closest, Schedule};
 use multigres_crds::v1alpha1::{
     Backup, BackupRetention, BackupSchedule, BackupStatus, BackupType, MultigresBackup,
@@ -196,48 +195,6 @@ fn endless_archive(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
 fn endless_warning(databases: &str) -> String {
     format!(
         "no full backup is scheduled for {databases}: the WAL archive grows until it is full; set backup.schedules"
-    )
-}
-
-rule!(
-    /// Before `workloadRevision` 3, Multigres keeps at most 7 full backups and 1 differential one.
-    B09 = cluster: ignored_retentions, child: ignored_retention
-);
-
-fn ignored_retentions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let spec = cx.new.spec();
-    if Feature::Retention.is_in(spec.workload_revision) || !manages_databases(&cx.new) {
-        return;
-    }
-    let is_ignored = |database: &&Database<'_>| {
-        exceeds_multigres(schedules(&cx.new, database), retention(&cx.new, database))
-    };
-    if let Some(databases) = names_of(cx, is_ignored) {
-        report.warn(ignored_retention_warning(&databases));
-    }
-}
-
-fn ignored_retention(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    if let ChildSpec::MultiShard(shard) = cx.new.spec
-        && shard.leads_database()
-        && !shard.is_backed_up_by_standbys()
-        && exceeds_multigres(shard.backup.schedules(), shard.backup.retention())
-    {
-        report.warn(ignored_retention_warning(&quote(&shard.database)));
-    }
-}
-
-/// True if more backups must be kept than Multigres keeps by itself.
-fn exceeds_multigres(schedules: &[BackupSchedule], retention: BackupRetention) -> bool {
-    multigres_crds::resolve::kept_full_backups(schedules, retention) > i64::from(FULL_BACKUPS)
-        || retention.differential() > DIFFERENTIAL_BACKUPS
-}
-
-fn ignored_retention_warning(databases: &str) -> String {
-    format!(
-        "{databases}: only {FULL_BACKUPS} full backups and {DIFFERENTIAL_BACKUPS} differential one are kept; set \
-         workloadRevision to {} or more",
-        Feature::Retention.since()
     )
 }
 

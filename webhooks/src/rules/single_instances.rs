@@ -1,7 +1,6 @@
 //! The rule for databases with a single instance.
 
 use multigres_crds::resolve::{TableGroupSource, is_single};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::PoolType;
 
 use crate::document::path::Path;
@@ -15,7 +14,7 @@ use crate::rules::pools::is_known;
 const POLICY: &str = "spec.durabilityPolicy";
 
 rule!(
-    /// With `AT_LEAST_1`, a shard has no second instance, which could lack commits. The policy needs `workloadRevision` 7.
+    /// With `AT_LEAST_1`, a shard has no second instance, which could lack commits.
     C40 = cluster: only_instance, child: only_instance_of_shard
 );
 
@@ -33,7 +32,7 @@ fn only_instance(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                     "a single instance cannot have read replicas; remove them, or use three instances";
                 return report.error(&path.field(POLICY), Reason::Invalid, instances, message);
             }
-            check(&path.field(POLICY), instances, cx.new.spec().workload_revision, report);
+            check(&path.field(POLICY), instances, report);
         }
     });
 }
@@ -42,20 +41,16 @@ fn only_instance_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let ChildSpec::MultiShard(spec) = cx.new.spec else { return };
     if spec.durability_policy.is_single() && cx.new.knows(&Path::new("spec.pools")) {
         let instances = spec.pools.iter().map(|pool| pool.replicas).fold(0, i32::saturating_add);
-        check(&Path::new(POLICY), instances, spec.pods.workload_revision, report);
+        check(&Path::new(POLICY), instances, report);
     }
 }
 
-fn check(path: &Path<'_>, instances: i32, revision: Option<i32>, report: &mut Reporter<'_>) {
+fn check(path: &Path<'_>, instances: i32, report: &mut Reporter<'_>) {
     if instances > 1 {
         let message = format!(
             "AT_LEAST_1 is for one instance, but a shard has {instances}; keep one, or use AT_LEAST_2"
         );
         report.error(path, Reason::Invalid, instances, message);
-    }
-    if !Feature::PoolerRole.is_in(revision) {
-        let message = "a single instance needs newer pod templates; set workloadRevision to 7";
-        report.error(path, Reason::Forbidden, "AT_LEAST_1", message);
     }
 }
 
@@ -82,7 +77,6 @@ mod tests {
 
     fn single() -> Vec<Edit> {
         vec![
-            edit("/spec", "/workloadRevision", json!(7)),
             edit(FULL, "/spec/durabilityPolicy", json!("AT_LEAST_1")),
             pool("0/replicas", json!(1)),
             pool("1/replicas", json!(0)),
@@ -95,7 +89,6 @@ mod tests {
         for (id, change, reason, field) in [
             ("C40", pool("0/replicas", json!(2)), "Invalid", "durabilityPolicy"),
             ("C40", pool("1/replicas", json!(1)), "Invalid", "durabilityPolicy"),
-            ("C40", edit("/spec", "/workloadRevision", json!(6)), "Forbidden", "durabilityPolicy"),
             (
                 "C12",
                 pool("0/replicas", json!(0)),
@@ -120,14 +113,9 @@ mod tests {
     fn one_instance_becomes_several_but_not_the_reverse() {
         let instances = |count: i32| [edit(SHORT, "/spec", json!({"instances": count, "storage": "1Gi"}))];
         let one_cell = [edit(FULL, "", json!(null)), edit("/spec", "/cells/templates/1", json!(null))];
-        for (revision, old, new, expected) in [
-            (8, 1, 3, ""),
-            (7, 1, 3, "first set workloadRevision to 8"),
-            (8, 3, 1, "set it back, and restore the database to a new one"),
-        ] {
-            let revision = [edit("/spec", "/workloadRevision", json!(revision))];
-            let said =
-                refusals("U11", &[&one_cell[..], &revision, &instances(old)].concat(), &instances(new));
+        for (old, new, expected) in [(1, 3, ""), (3, 1, "set it back, and restore the database to a new one")]
+        {
+            let said = refusals("U11", &[&one_cell[..], &instances(old)].concat(), &instances(new));
             assert!(said.ends_with(expected) && said.is_empty() == expected.is_empty(), "{said}");
         }
     }

@@ -2,7 +2,6 @@
 
 use multigres_crds::parameter::{find, integer};
 use multigres_crds::resolve::{is_single, parameters};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{PoolType, StringMap};
 
 use crate::document::path::Path;
@@ -18,14 +17,13 @@ const FIRST_MAJOR: u32 = 17;
 const DEFAULT_SLOTS: i32 = 5;
 
 rule!(
-    /// `slotFailover` needs standbys, PostgreSQL 17, `workloadRevision` 8, and one replication slot for each instance that votes.
+    /// `slotFailover` needs standbys, PostgreSQL 17, and one replication slot for each instance that votes.
     P09 = cluster: can_follow, child: can_follow_in_shard
 );
 
 /// The settings of a shard that decide if its slots can follow the primary.
 struct Shard<'a> {
     is_single: bool,
-    revision: Option<i32>,
     oldest: Option<u32>,
     voters: i32,
     parameters: &'a StringMap,
@@ -39,7 +37,6 @@ fn can_follow(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             let voters = || group.pools.iter().filter(|pool| pool.type_ == PoolType::Replica);
             problem(&Shard {
                 is_single: is_single(spec),
-                revision: cluster.workload_revision,
                 oldest: voters().filter_map(|pool| PostgresImage::of(cluster, spec, pool).major()).min(),
                 voters: voters().map(|pool| pool.fields.replicas()).fold(0, i32::saturating_add),
                 parameters: &parameters(cluster, spec, group),
@@ -61,7 +58,6 @@ fn can_follow_in_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
         is_mixed.then(|| "slotFailover is for all pools of the type replica; set it there only".to_owned());
     let shard = Shard {
         is_single: spec.durability_policy.is_single(),
-        revision: spec.pods.workload_revision,
         oldest: spec
             .voting_pools()
             .filter_map(|pool| PostgresImage::named(&pool.postgres.image).major())
@@ -74,13 +70,11 @@ fn can_follow_in_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     }
 }
 
-fn problem(&Shard { is_single, revision, oldest, voters, parameters }: &Shard<'_>) -> Option<String> {
+fn problem(&Shard { is_single, oldest, voters, parameters }: &Shard<'_>) -> Option<String> {
     let slots = find(parameters, "max_replication_slots").and_then(|(_, value)| integer(value));
     let slots = slots.unwrap_or(DEFAULT_SLOTS);
     if is_single {
         Some("a single instance keeps its slots anyway; remove slotFailover".to_owned())
-    } else if !Feature::SlotFailover.is_in(revision) {
-        Some("slotFailover needs newer pod templates; set workloadRevision to 8".to_owned())
     } else if let Some(major) = oldest.filter(|major| *major < FIRST_MAJOR) {
         Some(format!(
             "PostgreSQL {major} cannot copy slots; use {FIRST_MAJOR} or later, or remove slotFailover"
@@ -101,13 +95,7 @@ mod tests {
 
     #[test]
     fn slots_follow_only_where_they_can() {
-        let with = |change| {
-            vec![
-                edit("/spec", "/workloadRevision", json!(8)),
-                edit(FULL, "/spec/slotFailover", json!(true)),
-                change,
-            ]
-        };
+        let with = |change| vec![edit(FULL, "/spec/slotFailover", json!(true)), change];
         let slots = |slots: &str| {
             with(edit(FULL, "/spec/postgresql", json!({"parameters": {"max_replication_slots": slots}})))
         };
@@ -117,7 +105,6 @@ mod tests {
             &[
                 (slots("4"), &[]),
                 (slots("2"), error),
-                (with(edit("/spec", "/workloadRevision", json!(7))), error),
                 (with(edit(FULL, "/spec/images", json!({"postgres": "postgres:16.4"}))), error),
                 (with(edit(FULL, "/spec/durabilityPolicy", json!("AT_LEAST_1"))), error),
             ],

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{orchestrators_per_cell, section_is_managed};
-use multigres_crds::revision::Addition;
 use multigres_crds::v1alpha1::{DurabilityPolicy, PoolType};
 
 use crate::document::path::Path;
@@ -76,7 +75,7 @@ fn loss_of_a_node(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let is_written =
         spec.orchestrator.as_ref().is_some_and(|it| it.spec.as_ref().is_some_and(|it| it.replicas.is_some()));
     if spec.cells.templates.len() == 1
-        && (is_written || !Addition::ONE_ORCHESTRATOR.is_in(spec.workload_revision))
+        && is_written
         && holds_elections(&cx.new)
         && section_is_managed(spec, ChildKind::MultiOrch)
         && cx.new.knows(&Path::new("spec.orchestrator"))
@@ -138,8 +137,6 @@ mod tests {
     #[test]
     fn a_single_orchestrator_causes_a_warning() {
         let one_cell = || edit("/spec/cells/templates", "/1", json!(null));
-        let newest = || edit("/spec", "/workloadRevision", json!(6));
-        let light = || edit("/spec", "/workloadRevision", json!(9));
         let needed = || edit("/spec/databases", "/onlyNeededComponents", json!(true));
         let replicas =
             |replicas: i32| edit("/spec", "/orchestrator", json!({"spec": {"replicas": replicas}}));
@@ -150,12 +147,11 @@ mod tests {
             "W36",
             &[
                 (vec![], &[]),
-                (vec![one_cell()], warned),
                 (vec![one_cell(), replicas(2)], &[]),
-                (vec![one_cell(), newest()], &[]),
-                (vec![one_cell(), newest(), replicas(1)], warned),
-                (vec![one_cell(), light(), needed()], &[]),
-                (vec![one_cell(), light(), needed(), replicas(1)], warned),
+                (vec![one_cell()], &[]),
+                (vec![one_cell(), replicas(1)], warned),
+                (vec![one_cell(), needed()], &[]),
+                (vec![one_cell(), needed(), replicas(1)], warned),
             ],
         );
     }

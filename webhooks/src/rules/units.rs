@@ -60,11 +60,16 @@ struct NewUnit {
 
 /// The units that the old cluster lacks.
 fn new_units(cx: &ClusterContext<'_>) -> Vec<NewUnit> {
+    // A cluster has no units as long as its databases share the gateways.
+    let was_shared = cx.old.as_ref().is_some_and(View::shares_gateways);
+    if was_shared && cx.new.shares_gateways() {
+        return Vec::new();
+    }
     let of_group = |(database, group): (&Database<'_>, &TableGroupSource<'_>)| {
         let name = &database.template.name;
         let before = cx.old.as_ref().and_then(|old| Some((old, old.group(name, group.name)?)));
         if !cx.new.are_units(database, group)
-            || before.is_some_and(|(old, (database, group))| old.are_units(database, group))
+            || before.is_some_and(|(old, (database, group))| !was_shared && old.are_units(database, group))
         {
             return Vec::new();
         }
@@ -210,8 +215,6 @@ mod tests {
                 "{old:?} {new}"
             );
         }
-        let stored = edited(&with_units(2000), "/spec/databases/defaultDatabase", json!(null));
-        assert!(found("C33", &stored, None, &Offline).is_empty());
     }
 
     #[test]

@@ -19,7 +19,7 @@ pub const API_VERSION: &str = "admission.k8s.io/v1";
 pub const KIND: &str = "AdmissionReview";
 
 /// A request.
-#[derive(Debug, Deserialize)]
+#[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Request<'a> {
     /// Identifies the request. The response must contain it.
@@ -56,7 +56,7 @@ pub struct Request<'a> {
 }
 
 /// A kind without its version.
-#[derive(Debug, Deserialize)]
+#[derive(Clone, Copy, Debug, Deserialize)]
 pub struct GroupKind<'a> {
     /// API group.
     #[serde(default)]
@@ -66,7 +66,7 @@ pub struct GroupKind<'a> {
 }
 
 /// A resource without its version.
-#[derive(Debug, Deserialize)]
+#[derive(Clone, Copy, Debug, Deserialize)]
 pub struct GroupResource<'a> {
     /// API group.
     #[serde(default)]
@@ -76,7 +76,7 @@ pub struct GroupResource<'a> {
 }
 
 /// The user who sent the request.
-#[derive(Debug, Deserialize)]
+#[derive(Clone, Copy, Debug, Deserialize)]
 pub struct UserInfo<'a> {
     /// Name of the user or service account.
     #[serde(default)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use generators::{admissible, broken, of_revision_7};
+use generators::{admissible, broken, with_direct_clients};
 use multigres_crds::kind::ChildKind;
 use multigres_crds::v1alpha1::StringMap;
 use multigres_webhooks::admit::{Admission, Phase, handle};
@@ -81,7 +81,7 @@ fn survives(written: &Value, stored: &Value) -> bool {
 }
 
 fn any_valid() -> impl Strategy<Value = Value> {
-    admissible().boxed().prop_union(of_revision_7().boxed())
+    admissible().boxed().prop_union(with_direct_clients().boxed())
 }
 
 proptest! {

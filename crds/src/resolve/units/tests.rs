@@ -21,7 +21,7 @@ fn cluster(default: Option<&str>, templates: &[Value]) -> MultigresCluster {
     let spec = json!({
         "globalTopoServer": { "rootPath": "/global" },
         "cells": { "templates": cells },
-        "databases": { "defaultDatabase": default, "templates": templates },
+        "databases": { "defaultDatabase": default, "connection": "Gateway", "templates": templates },
     });
     serde_json::from_value(json!({ "metadata": { "name": "shop", "namespace": "ns" }, "spec": spec }))
         .unwrap()
@@ -143,14 +143,16 @@ fn names_of_units_never_change() {
 }
 
 #[test]
-fn a_stored_cluster_has_no_units() {
-    let stored = cluster(None, &[users(), orders()]);
-    let children = children(&stored);
-    assert_eq!((children.unit_orchs.len(), children.cells.len()), (0, 2));
-    let records: Vec<bool> = specs(&children).map(|shard| shard.database_record.is_some()).collect();
-    assert_eq!(records, [true, true, false, false]);
-    assert!(specs(&children).all(|shard| !shard.unit && shard.global_topology.root_path == "/global"));
-    assert_eq!(behind_own_gateways(&stored.spec), ["users", "solar_cells"]);
+fn the_default_database_is_the_first_that_can_be_served() {
+    let sharded = || database("big", &[("default", 2)]);
+    for (templates, expected) in [
+        (vec![users(), orders()], "users"),
+        (vec![sharded(), orders(), users()], "solar_cells"),
+        (vec![sharded()], "big"),
+    ] {
+        let [absent, named] = [None, Some(expected)].map(|default| children(&cluster(default, &templates)));
+        assert_eq!((absent.shards, absent.cells, absent.orch), (named.shards, named.cells, named.orch));
+    }
 }
 
 #[test]

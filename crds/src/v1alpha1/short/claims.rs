@@ -4,14 +4,13 @@ use super::pools::is_short;
 use super::{databases, full_pools};
 use crate::defaults;
 use crate::quantity::Quantity;
-use crate::resolve::topology_is_managed;
-use crate::revision::Feature;
+use crate::resolve::{default_database, topology_is_managed};
 use crate::v1alpha1::*;
 
 /// The `storageClassName` of the default database, or else of the first one, if that has the short form.
 pub(super) fn shared_class(spec: &MultigresClusterSpec) -> Option<String> {
     let section = spec.databases.as_ref()?;
-    let default = section.default_database.as_deref().and_then(|name| spec.database(name));
+    let default = default_database(spec).and_then(|name| spec.database(name));
     let database = &default.or(section.templates.first())?.spec;
     database.storage_class_name.clone().filter(|_| is_short(database))
 }
@@ -62,11 +61,10 @@ fn of_backups(spec: &mut MultigresClusterSpec, class: Option<&String>) {
     let class = section.and_then(|it| it.backup_storage_class_name.clone());
     let size = section.and_then(|it| it.backup_volume_size.clone());
     let size = size.unwrap_or_else(|| defaults::BACKUP_STORAGE.into());
-    let can_serve = Feature::BackupServer.is_in(spec.workload_revision);
     let own = databases(&mut spec.databases).map(|database| &mut database.backup);
     for volume in own.chain([&mut spec.backup]).filter_map(|backup| backup.as_mut()?.filesystem.as_mut()) {
         let claim = &mut volume.volume_claim_template;
-        if can_serve && claim.access_modes.is_empty() {
+        if claim.access_modes.is_empty() {
             volume.server.get_or_insert(true);
         }
         let is_shared = claim.access_modes.contains(&AccessMode::ReadWriteMany);

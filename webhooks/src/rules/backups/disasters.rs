@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use multigres_crds::resolve::{backup, backup_setting, retention};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{Backup, DatabaseTemplateSpec, IfExists, MultigresClusterSpec, Retention};
 
 use crate::document::path::{FieldPath, Path};
@@ -16,7 +15,7 @@ const BACKUP: Path<'static> = Path::new("spec.backup");
 const VOLUME: &str = "spec.backup.filesystem.persistentVolumeName";
 
 rule!(
-    /// `ifExists`, `takeOverFrom` and encryption need `workloadRevision` 8. `takeOverFrom` names the mark of a bucket, and `acceptGapAt` a WAL position. A `persistentVolumeName` serves one shard, and stays. `ifExists` needs backups that outlive the cluster.
+    /// `takeOverFrom` names the mark of a bucket, and `acceptGapAt` a WAL position. A `persistentVolumeName` serves one shard, and stays. `ifExists` needs backups that outlive the cluster.
     B12 = cluster: of_cluster, child: of_shard
 );
 
@@ -29,7 +28,7 @@ pub(crate) fn may_come_back(cluster: &MultigresClusterSpec, database: &DatabaseT
 fn of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let cluster = cx.new.spec();
     if let Some(shared) = &cluster.backup {
-        check(&BACKUP, shared, cluster.workload_revision, report);
+        check(&BACKUP, shared, report);
     }
     let mut named = BTreeSet::new();
     // The databases that rely on a backup volume which lasts only as long as its claim.
@@ -37,7 +36,7 @@ fn of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     cx.new.each_database(|path, database| {
         let (name, spec) = (&database.template.name, &database.template.spec);
         if let Some(own) = &spec.backup {
-            check(&path.field("spec.backup"), own, cluster.workload_revision, report);
+            check(&path.field("spec.backup"), own, report);
         }
         let before = cx.old.as_ref().and_then(|old| Some(backup(old.spec(), &old.spec().database(name)?.spec)));
         let now = backup(cluster, spec);
@@ -109,27 +108,11 @@ fn warn_of_other_data(
 
 fn of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if let ChildSpec::MultiShard(spec) = cx.new.spec {
-        check(&BACKUP, &spec.backup, spec.pods.workload_revision, report);
+        check(&BACKUP, &spec.backup, report);
     }
 }
 
-fn check(path: &Path<'_>, backup: &Backup, revision: Option<i32>, report: &mut Reporter<'_>) {
-    let key =
-        if backup.s3.is_some() { "s3.encryptionKeySecretRef" } else { "filesystem.encryptionKeySecretRef" };
-    let used = [
-        ("ifExists", backup.restores_existing()),
-        ("takeOverFrom", backup.take_over_from.is_some()),
-        (key, backup.encryption_key().is_some()),
-    ];
-    for (field, _) in used.into_iter().filter(|(_, is_used)| *is_used && !Feature::Disasters.is_in(revision))
-    {
-        report.error(
-            &path.field(field),
-            Reason::Forbidden,
-            "",
-            "needs newer pod templates; set workloadRevision to 8",
-        );
-    }
+fn check(path: &Path<'_>, backup: &Backup, report: &mut Reporter<'_>) {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
     if let Some(mark) =
         backup.take_over_from.as_ref().filter(|it| it.split('_').count() != 3 || !it.chars().all(is_plain))
@@ -154,12 +137,12 @@ mod tests {
     use crate::engine::testing::{create, refusals};
     use crate::testing::{Edit, SHORT, edit};
 
-    fn with(revision: i32, backup: Value) -> Vec<Edit> {
-        vec![edit("/spec", "/workloadRevision", json!(revision)), edit("/spec", "/backup", backup)]
+    fn with(backup: Value) -> Vec<Edit> {
+        vec![edit("/spec", "/backup", backup)]
     }
 
     #[test]
-    fn each_field_needs_its_revision_and_a_takeover_its_mark() {
+    fn a_takeover_needs_its_mark() {
         let taken = |name: &str| {
             format!(
                 "\"{name}\" takes its backups from \"a_b_c\"; that cluster stops serving, or you must stop it"
@@ -168,16 +151,11 @@ mod tests {
         create(
             "B12",
             &[
-                (with(8, json!({"ifExists": "Restore"})), &[]),
-                (with(7, json!({"ifExists": "Refuse"})), &[]),
-                (with(7, json!({"ifExists": "Restore"})), &["Forbidden spec.backup.ifExists"]),
-                (with(7, json!({"ifExists": "Require"})), &["Forbidden spec.backup.ifExists"]),
-                (with(8, json!({"takeOverFrom": "a_b_c"})), &[&taken("short"), &taken("full")]),
+                (with(json!({"ifExists": "Restore"})), &[]),
+                (with(json!({"takeOverFrom": "a_b_c"})), &[&taken("short"), &taken("full")]),
             ],
         );
-        assert!(
-            refusals("B12", &[], &with(8, json!({"takeOverFrom": "../a_b_c"}))).contains("is not a mark")
-        );
+        assert!(refusals("B12", &[], &with(json!({"takeOverFrom": "../a_b_c"}))).contains("is not a mark"));
     }
 
     #[test]
@@ -185,7 +163,7 @@ mod tests {
         let on = |policy: &str, backup: Value| {
             let policy =
                 edit("/spec", "/persistentVolumeClaimRetentionPolicy", json!({"whenDeleted": policy}));
-            [with(8, backup), vec![policy]].concat()
+            [with(backup), vec![policy]].concat()
         };
         let lost: &[&str] = &[
             "\"short\" and 1 more: whenDeleted: Delete leaves no backups for ifExists to restore; use Retain, or backup.s3",
@@ -207,7 +185,7 @@ mod tests {
         for (at, is_refused) in
             [("0/5000000", false), ("A/0", false), ("0/05000000", true), ("0/a", true), ("$(x)", true)]
         {
-            let said = refusals("B12", &[], &with(8, json!({"acceptGapAt": at})));
+            let said = refusals("B12", &[], &with(json!({"acceptGapAt": at})));
             assert_eq!(said.contains("is not a WAL position"), is_refused, "{at}: {said}");
         }
     }
@@ -221,7 +199,7 @@ mod tests {
             (own("a", Some("x")), own("b", Some("y")), ""),
             (own("a", Some("x")), own("a", None), "set this back"),
             (own("a", None), own("a", Some("x")), "set this back"),
-            (Vec::new(), with(8, volume("a", Some("x"))), "a volume of its own"),
+            (Vec::new(), with(volume("a", Some("x"))), "a volume of its own"),
         ] {
             let said = refusals("B12", &old, &new);
             assert!(said.contains(words) && said.is_empty() == words.is_empty(), "{new:?}: {said}");
@@ -233,7 +211,6 @@ mod tests {
         let bucket = |prefix: &str, is_encrypted: bool| {
             let key = is_encrypted.then(|| json!({"name": "backups", "key": "key"}));
             with(
-                8,
                 json!({"s3": {"bucket": "backups", "region": "eu-central-1", "keyPrefix": prefix, "encryptionKeySecretRef": key}}),
             )
         };

@@ -3,20 +3,16 @@
 use multigres_crds::resolve::{
     configured_backup_location, has_backup_server, is_single, pgctld_image, pooler_image, postgres_image,
 };
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{AccessMode, Backup};
 
-use crate::document::path::{FieldPath, Path};
-use crate::engine::child::ChildSpec;
+use crate::document::path::FieldPath;
 use crate::engine::findings::Reporter;
-use crate::engine::rule::{ChildContext, ClusterContext, rule};
+use crate::engine::rule::{ClusterContext, rule};
 use crate::report::{Reason, quote};
 
-const TOO_OLD: &str = "a server for backups needs newer pod templates; set workloadRevision to 8";
-
 rule!(
-    /// A server for backups needs `workloadRevision` 8, and the same version of pgBackRest in all pools. A volume that only one node can mount keeps its server.
-    B11 = cluster: can_serve, child: can_serve_shard
+    /// A server for backups needs the same version of pgBackRest in all pools. A volume that only one node can mount keeps its server.
+    B11 = cluster: can_serve
 );
 
 fn can_serve(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
@@ -42,9 +38,6 @@ fn can_serve(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             }
             return;
         }
-        if !Feature::BackupServer.is_in(cluster.workload_revision) {
-            report.error(field(), Reason::Forbidden, true, TOO_OLD);
-        }
         let images = |pool| {
             (pgctld_image(cluster, spec, pool).unwrap_or(postgres_image(cluster, spec, pool)), pooler_image(cluster, spec, pool))
         };
@@ -57,15 +50,6 @@ fn can_serve(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     });
 }
 
-fn can_serve_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
-    if let ChildSpec::MultiShard(spec) = cx.new.spec
-        && spec.backup.is_served()
-        && !spec.pods.has(Feature::BackupServer)
-    {
-        report.error(&Path::new("spec.backup.filesystem.server"), Reason::Forbidden, true, TOO_OLD);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -74,22 +58,21 @@ mod tests {
     use crate::testing::edit;
 
     #[test]
-    fn a_server_needs_its_revision_and_stays_with_an_unshared_volume() {
-        let at = |revision: i32, server: bool| {
+    fn a_server_stays_with_an_unshared_volume() {
+        let at = |server: bool| {
             let claim =
                 json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
             let backup = json!({"filesystem": {"server": server, "volumeClaimTemplate": claim}});
-            vec![edit("/spec", "/workloadRevision", json!(revision)), edit("/spec", "/backup", backup)]
+            vec![edit("/spec", "/backup", backup)]
         };
         let error: &[&str] = &["Forbidden spec.backup.filesystem.server"];
-        create("B11", &[(at(8, true), &[]), (at(7, false), &[]), (at(7, true), error)]);
-        update("B11", &[(at(8, false), at(8, true), &[]), (at(8, true), at(8, false), error)]);
+        create("B11", &[(at(true), &[]), (at(false), &[])]);
+        update("B11", &[(at(false), at(true), &[]), (at(true), at(false), error)]);
     }
 
     #[test]
-    fn a_stored_cluster_moves_to_a_server_or_to_another_class() {
-        let stored =
-            || vec![edit("/spec", "/workloadRevision", json!(8)), edit("/spec", "/backup", json!(null))];
+    fn backups_move_to_a_server_or_to_another_class() {
+        let stored = || vec![edit("/spec", "/databases/backupServer", json!(false))];
         let volume = |name: Option<&str>| {
             let claim = json!({"storageClassName": "other", "resources": {"requests": {"storage": "1Gi"}}});
             vec![edit(

@@ -104,13 +104,8 @@ impl<'a> Reference<'a> {
     /// True for PostgreSQL's official image, a copy of it in a mirror of Docker Hub, and other common images.
     pub fn is_stock_postgres(&self) -> bool {
         self.is_official_postgres()
-            || self.is_cloudnative()
+            || CLOUDNATIVE.iter().any(|name| self.is_copy_of(name))
             || STOCK_POSTGRES.iter().any(|name| self.is_copy_of(name))
-    }
-
-    /// True for the common images of CloudNativePG's family, whose user is 26.
-    pub fn is_cloudnative(&self) -> bool {
-        CLOUDNATIVE.iter().any(|name| self.is_copy_of(name))
     }
 
     /// True if the path is this name, or ends with it after a slash.

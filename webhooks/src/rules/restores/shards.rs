@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use multigres_crds::labels::{self, Component, Labels};
-use multigres_crds::resolve::{default_database, key_ranges, table_groups};
+use multigres_crds::resolve::{key_ranges, table_groups};
 use multigres_crds::v1alpha1::{RestoreTarget, StringMap};
 use multigres_crds::{defaults, names};
 
@@ -53,13 +53,10 @@ pub(super) fn suits_all(path: &Path<'_>, restore: &Restore<'_>, report: &mut Rep
     suits
 }
 
-/// The number of shards in each table group of the source that can have data. None if this is unknown.
+/// The number of shards in each table group of the source. None if this is unknown.
 pub(super) fn of_source<'r>(restore: &'r Restore<'_>) -> Option<BTreeMap<&'r str, i32>> {
-    let has_units = default_database(&restore.cluster.as_ref()?.spec).is_some();
     let groups = table_groups(&restore.template()?.spec);
-    let served = groups.iter().map(|group| (group.name, group.shards));
-    let served = served.filter(|group| has_units || *group == (defaults::TABLE_GROUP, 1));
-    (!groups.is_empty()).then(|| served.collect())
+    (!groups.is_empty()).then(|| groups.iter().map(|group| (group.name, group.shards)).collect())
 }
 
 /// Compares the table groups with those in the spec of the source.
@@ -155,7 +152,7 @@ pub(super) fn stay_together(
 ) -> bool {
     let name = &database.template.name;
     let (from, former) = (&database.template.spec.restore_from, &before.template.spec.restore_from);
-    if former.is_none() || default_database(old.spec()).is_none() {
+    if former.is_none() {
         return true;
     }
     let message = if from == former {

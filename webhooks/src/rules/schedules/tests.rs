@@ -144,26 +144,6 @@ fn a_missing_schedule_of_full_backups_causes_a_warning() {
 }
 
 #[test]
-fn a_retention_that_an_old_revision_ignores_causes_a_warning() {
-    let keep = |revision: i32, retention: Value| {
-        [shared("retention", retention), vec![edit("/spec", "/workloadRevision", json!(revision))]].concat()
-    };
-    let warned = "\"full\" and 1 more: only 7 full backups and 1 differential one are kept; set workloadRevision to 3 or more";
-    create(
-        "B09",
-        &[
-            (for_days("0 2 * * *", 6), &[]),
-            (for_days("0 2 * * *", 7), &[warned]),
-            (for_days("0 2 * * 0", 30), &[]),
-            (keep(2, json!({"full": 7, "differential": 1})), &[]),
-            (keep(2, json!({"full": 8})), &[warned]),
-            (keep(1, json!({"differential": 2})), &[warned]),
-            (keep(3, json!({"full": 8, "differential": 2})), &[]),
-        ],
-    );
-}
-
-#[test]
 fn frequent_full_backups_cause_a_warning() {
     let warned = |databases: &str, history: &str, kept: i32| {
         format!(

@@ -9,7 +9,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::knowledge::lookup::Claim;
 use crate::report::{Reason, quote};
-use crate::rules::corrections::cannot_become;
+use crate::rules::corrections::cannot_become_single;
 
 rule!(
     /// The StorageClass and the access modes of a volume cannot change once its PVC is bound.
@@ -22,7 +22,7 @@ fn class_and_modes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let single =
             cx.new.databases.iter().any(|it| is_single(&it.template.spec) && it.template.name == name);
         // The default backup volume follows the policy, whose change U11 refuses.
-        if !(kept.new.is_for_backups() && cannot_become(cx, name, single)) {
+        if !(kept.new.is_for_backups() && single && cannot_become_single(cx, name)) {
             let is_served =
                 cx.new.spec().database(name).is_some_and(|it| has_backup_server(cx.new.spec(), &it.spec));
             check_class_and_modes(kept, (single, is_served), report);

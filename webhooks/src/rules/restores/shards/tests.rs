@@ -27,12 +27,11 @@ fn cluster(groups: &[(&str, i32)], from: Value) -> Value {
 }
 
 /// Cluster `prod` with a backup, in which only the shard `big/80-inf` has more than 10 GiB.
-fn prod(has_units: bool) -> Recorded {
+fn prod() -> Recorded {
     let mut prod = cluster(GROUPS, Value::Null);
     prod["metadata"]["name"] = json!("prod");
     prod["status"] = json!({"databases": {"full": {"backup": {"count": 1, "earliestRecoverable": END}}}});
-    let mut prod: MultigresCluster = serde_json::from_value(prod).unwrap();
-    prod.spec.databases.as_mut().unwrap().default_database.take_if(|_| !has_units);
+    let prod: MultigresCluster = serde_json::from_value(prod).unwrap();
     let parts = [("default", "0-inf", 1_i64), ("big", "0-80", 2), ("big", "80-inf", 20)];
     let parts = parts.map(|(group, shard, size)| json!({"tableGroup": group, "shard": shard, "sizeBytes": size << 30, "backupId": "20261130-020003F"}));
     let complete = json!({"type": "Complete", "status": "True", "reason": "X", "message": "", "lastTransitionTime": END});
@@ -103,24 +102,21 @@ fn several_shards_are_restored_only_to_a_time_or_to_their_ends() {
 fn the_shards_are_those_of_the_source() {
     let refused = &["Forbidden ~"][..];
     let early = json!({"time": "2026-11-30T02:00:00Z"});
-    for (groups, shard, target, has_units, expected) in [
-        (GROUPS, None, None, true, &[][..]),
-        (&[("big", 2), ("default", 1)], None, None, true, &[]),
-        (&[("default", 1), ("big", 4)], None, None, true, refused),
-        (&[("default", 1)], None, None, true, refused),
-        (&[("default", 1), ("big", 2), ("new", 1)], None, None, true, refused),
-        (GROUPS, None, Some(&early), true, &["Invalid ~.target.time"]),
+    for (groups, shard, target, expected) in [
+        (GROUPS, None, None, &[][..]),
+        (&[("big", 2), ("default", 1)], None, None, &[]),
+        (&[("default", 1), ("big", 4)], None, None, refused),
+        (&[("default", 1)], None, None, refused),
+        (&[("default", 1), ("big", 2), ("new", 1)], None, None, refused),
+        (GROUPS, None, Some(&early), &["Invalid ~.target.time"]),
         // One shard may reach further back than all of them.
-        (&[("big", 1)], Some("80-inf"), Some(&early), true, &[]),
-        (&[("big", 1)], Some("40-80"), None, true, refused),
-        // Without units, the shards of `big` have never started.
-        (GROUPS, None, None, false, refused),
-        (&[("default", 1)], None, None, false, &[]),
+        (&[("big", 1)], Some("80-inf"), Some(&early), &[]),
+        (&[("big", 1)], Some("40-80"), None, refused),
     ] {
         let mut from = json!({"cluster": "prod", "shard": shard, "target": target});
         from.as_object_mut().unwrap().retain(|_, value| !value.is_null());
-        let found = findings("R01", &cluster(groups, from), None, &prod(has_units));
-        assert_eq!(found, expected, "{groups:?} {shard:?} {has_units}");
+        let found = findings("R01", &cluster(groups, from), None, &prod());
+        assert_eq!(found, expected, "{groups:?} {shard:?}");
     }
 }
 
@@ -178,17 +174,13 @@ fn each_shard_needs_room_only_for_its_own_data() {
         (&[("big", 1)], json!({"cluster": "prod", "shard": "80-inf"}), Some(too_small(0))),
         (&[("big", 1)], json!({"cluster": "prod", "shard": "0-80"}), None),
     ] {
-        assert_eq!(
-            found("R04", &cluster(groups, from), None, &prod(true)),
-            expected.as_slice(),
-            "{groups:?}"
-        );
+        assert_eq!(found("R04", &cluster(groups, from), None, &prod()), expected.as_slice(), "{groups:?}");
     }
 }
 
 #[test]
 fn the_warning_names_no_single_backup_for_several_shards() {
-    let found = found("W21", &cluster(GROUPS, json!({"cluster": "prod"})), None, &prod(true));
+    let found = found("W21", &cluster(GROUPS, json!({"cluster": "prod"})), None, &prod());
     assert_eq!(
         found[0],
         "\"full\": restored from a backup of each of 3 shards and all WAL; the source is only read"

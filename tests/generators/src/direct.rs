@@ -1,4 +1,4 @@
-//! Generates clusters with the fields that came with revision 7.
+//! Generates clusters with the fields of databases that have direct clients.
 
 use proptest::prelude::*;
 use proptest::sample::subsequence;
@@ -9,7 +9,7 @@ use crate::database::roles;
 use crate::fields::{claim, keys, maybe, object, one_of};
 
 /// Valid clusters in namespace `n`, whose default database has direct connections and some of these fields.
-pub fn of_revision_7() -> impl Strategy<Value = Value> {
+pub fn with_direct_clients() -> impl Strategy<Value = Value> {
     (admissible().boxed(), settings().boxed(), claim()).prop_map(|(mut cluster, mut database, claim)| {
         let spec = &mut cluster["spec"];
         let replicas = if database["durabilityPolicy"] == "AT_LEAST_1" { 1 } else { 3 };
@@ -19,7 +19,6 @@ pub fn of_revision_7() -> impl Strategy<Value = Value> {
         templates.push(json!({ "name": "web-shop", "spec": database }));
         spec["databases"]["templates"] = templates.into();
         spec["databases"]["defaultDatabase"] = json!("web-shop");
-        spec["workloadRevision"] = json!(7);
         cluster
     })
 }
