@@ -11,33 +11,17 @@ const SECRET: &str = "small-app-connection";
 const SERVICE: &str = "small-app-default-0-inf-primary";
 
 #[tokio::test]
-async fn a_stored_cluster_keeps_its_secret_until_it_opts_in() {
+async fn a_secret_leads_to_the_gateways_until_the_connection_changes() {
     let namespace = Installation::shared().await.namespace("opt-in").await;
-    let of =
-        |revision: i32| SMALL.replacen("\nspec:\n", &format!("\nspec:\n  workloadRevision: {revision}\n"), 1);
-    namespace.apply(&of(6)).await.unwrap();
+    let with = |way: &str| SMALL.replace("  databases:\n", &format!("  databases:\n    connection: {way}\n"));
+    assert!(namespace.apply(&with("Gateway")).await.unwrap().contains("acknowledge W43"));
     converged(&namespace, "small").await;
     let stored = namespace.get("secret", SECRET).await.unwrap()["data"].take();
-
-    assert!(namespace.apply(&of(7)).await.unwrap().contains("acknowledge W43"));
-    let has_moved = |shard: &Value| {
-        shard["spec"]["pods"]["workloadRevision"] == 7
-            && shard["status"]["observedGeneration"] == shard["metadata"]["generation"]
-    };
-    namespace.until("multishard", "small-app-default-0-inf", "has revision 7", has_moved).await;
-    assert_eq!(namespace.get("secret", SECRET).await.unwrap()["data"], stored);
     assert_eq!(namespace.get("service", SERVICE).await, None);
 
-    let told = namespace
-        .apply(&of(7).replace("  databases:\n", "  databases:\n    connection: Direct\n"))
-        .await
-        .unwrap();
-    for line in [
-        "the Secrets of postgres lead to the primary instead of a gateway",
-        "primary last (max_connections 100 → 200",
-    ] {
-        assert!(told.contains(line) && !told.contains("W43"), "{told}");
-    }
+    let told = namespace.apply(&with("Direct")).await.unwrap();
+    let line = "the Secrets of postgres lead to the primary instead of a gateway";
+    assert!(told.contains(line) && !told.contains("W43"), "{told}");
     let direct = namespace.until("secret", SECRET, "has changed", |secret| secret["data"] != stored).await;
     let certificate = namespace.get("secret", "small-app-default-0-inf-server-tls").await.unwrap();
     for (key, expected) in [

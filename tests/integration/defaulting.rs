@@ -1,7 +1,7 @@
 //! Defaults that admission stores. Items of lists get none.
 
+use multigres_crds::defaults;
 use multigres_crds::resolve::default_values;
-use multigres_crds::{defaults, revision};
 use serde_json::{Map, Value, json};
 
 use crate::installation::{Installation, Namespace};
@@ -114,7 +114,6 @@ async fn omitted_fields_get_defaults() {
         expected["/orchestrator"] = section;
         expected["/cells/managed"] = json!(true);
         expected["/cells/multiGatewayImage"] = json!(defaults::MULTIGRES_IMAGE);
-        expected["/workloadRevision"] = json!(revision::NEWEST);
         expected["/networkPolicy"] = json!({"enabled": true});
         expected["/backup"] = backups();
         assert_eq!(additions(&cluster, &stored), expected, "{cluster}");
@@ -140,6 +139,7 @@ async fn fields_that_are_set_keep_their_values() {
             "/admin/spec/image": defaults::MULTIGRES_IMAGE, "/orchestrator/managed": true,
             "/cells/managed": true, "/databases/managed": true, "/databases/images": images(),
             "/databases/postgresql": sizing(), "/databases/defaultDatabase": "short",
+            "/databases/connection": "Direct", "/databases/ownersActAs": "Themselves", "/databases/backupServer": true,
             "/databases/replaceLostInstances": true, "/databases/backupVolumeFollowsData": true,
         })
     );
@@ -154,7 +154,7 @@ async fn the_samples_of_the_proposal_get_only_expected_defaults() {
         "/admin": component, "/orchestrator": component, "/cells/managed": true,
         "/cells/multiGatewayImage": defaults::MULTIGRES_IMAGE, "/databases/images": images(),
         "/databases/postgresql": sizing(), "/networkPolicy": {"enabled": true}, "/backup": backups(),
-        "/workloadRevision": revision::NEWEST, "/databases/defaultDatabase": "production_db",
+        "/databases/defaultDatabase": "production_db",
         "/databases/backupVolumeSize": "1334Gi", "/databases/connection": "Direct",
         "/databases/ownersActAs": "Themselves", "/databases/backupServer": true,
         "/databases/replaceLostInstances": true, "/databases/backupVolumeFollowsData": true,
@@ -162,7 +162,7 @@ async fn the_samples_of_the_proposal_get_only_expected_defaults() {
     let proposal = json!({
         "/databases/images": images(), "/databases/postgresql": sizing(),
         "/networkPolicy": {"enabled": true}, "/backup": backups(),
-        "/workloadRevision": revision::NEWEST, "/databases/defaultDatabase": "users_db",
+        "/databases/defaultDatabase": "users_db",
         "/databases/backupVolumeSize": "267Gi", "/databases/connection": "Direct",
         "/databases/ownersActAs": "Themselves", "/databases/backupServer": true,
         "/databases/replaceLostInstances": true, "/databases/backupVolumeFollowsData": true,
@@ -221,7 +221,6 @@ async fn an_update_keeps_omitted_images() {
     old["spec"]["databases"]["images"] =
         json!({"postgres": "pgctld:old", "multipooler": "multigres:old", "postgresExporter": "exporter:old"});
     let stored = namespace.clusters().create(&old).await.allowed().body;
-    assert_eq!(stored["spec"]["workloadRevision"], revision::NEWEST);
     until_reported(&namespace, "sound").await;
     let output = namespace.with_input(&["replace", "-f", "-"], &sound().to_string()).await.unwrap();
     assert!(output.contains("replaced"), "{output}");

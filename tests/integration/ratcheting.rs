@@ -46,11 +46,7 @@ async fn changed_invalid_values_are_errors() {
     let mut cluster = unsound();
     cluster["spec"]["databases"]["templates"][1]["name"] = json!("orders.db");
     let answer = clusters.update_spec("sound", &cluster["spec"]).await;
-    answer.assert_invalid(&[
-        ("Invalid", "spec.databases.templates[1].name", "is not a valid database name"),
-        // The cluster was stored without `defaultDatabase`.
-        ("Forbidden", "spec.databases.templates[1].spec.tableGroups[0].name", "would share the gateways"),
-    ]);
+    answer.assert_invalid(&[("Invalid", "spec.databases.templates[1].name", "is not a valid database name")]);
     // Another invalid value at the same place.
     let mut cluster = unsound();
     entries(&mut cluster)[1]["cell"] = json!("zone-d");

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use multigres_crds::resolve;
 use serde_json::{Value, json};
 
 use crate::installation::{Installation, Namespace, eventually};
@@ -129,16 +130,33 @@ async fn the_shard_map_outlasts_a_change_of_the_leading_shard() {
     assert_ne!(after["metadata"]["ownerReferences"], before["metadata"]["ownerReferences"]);
 }
 
+/// Stores the cluster with two databases as an earlier release did: both shards are in the cluster's own root.
+async fn store_with_shared_gateways(namespace: &Namespace<'_>) {
+    namespace.opt_out(true).await;
+    namespace.apply(SMALL).await.unwrap();
+    converged(namespace, "small").await;
+    namespace.apply(&two_databases()).await.unwrap();
+    let mut alone = namespace.get("multigrescluster", "small").await.unwrap();
+    alone["spec"]["databases"]["defaultDatabase"] = json!("audit");
+    let alone = serde_json::from_value(alone).unwrap();
+    let mut shard = json!(resolve::shards(&alone).find(|shard| shard.spec.database == "audit").unwrap());
+    let mut other = namespace.get("multishard", "small-app-default-0-inf").await.unwrap();
+    shard["metadata"]["ownerReferences"] = other["metadata"]["ownerReferences"].take();
+    namespace.with_input(&["create", "-f", "-"], &shard.to_string()).await.unwrap();
+    let is_available =
+        |shard: &Value| condition(shard, "Available").is_some_and(|(status, _)| status == "True");
+    namespace.until("multishard", "small-audit-default-0-inf", "it is available", is_available).await;
+    namespace.opt_out(false).await;
+}
+
 #[tokio::test]
 async fn stored_databases_that_share_gateways_are_reported_and_can_be_separated() {
     let namespace = Installation::shared().await.namespace("shared-gateways").await;
-    namespace.opt_out(true).await;
-    namespace.apply(&two_databases()).await.unwrap();
+    store_with_shared_gateways(&namespace).await;
     let cluster = converged(&namespace, "small").await;
     for (type_, status) in [("Ready", "False"), ("Stalled", "True"), ("SharedGateways", "True")] {
         assert_eq!(condition(&cluster, type_), Some((status, "SharedGateways")), "{type_}");
     }
-    namespace.opt_out(false).await;
     let (gateways, instances) =
         ("multigres.com/component=multigateway", "multigres.com/pool,multigres.com/database");
     let (staying, moving) = (format!("{instances}=app"), format!("{instances}=audit"));

@@ -4,22 +4,6 @@
 use super::*;
 
 pub const CASES: &[Case] = &[
-    ("C24", |c| c["spec"]["workloadRevision"] = json!(1), &[]),
-    ("C24", |c| c["spec"]["workloadRevision"] = json!(7), &[]),
-    (
-        "C24",
-        |c| c["spec"]["workloadRevision"] = json!(10),
-        &[(
-            "Invalid",
-            "spec.workloadRevision",
-            "this operator does not know revision 10: set 1 to 9, or upgrade the operator first",
-        )],
-    ),
-    (
-        "C24",
-        |c| c["spec"]["workloadRevision"] = json!(0),
-        &[("Invalid", "spec.workloadRevision", "should be greater than or equal to 1")],
-    ),
     ("C13", |c| volume(c)["resources"]["requests"]["storage"] = json!("1.5Gi"), &[]),
     (
         "C13",

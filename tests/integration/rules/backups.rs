@@ -124,15 +124,6 @@ fn restored_from_directory(cluster: &mut Value, path: &str) {
 
 /// Cases of new clusters in the namespace of the source.
 pub const CASES: &[Case] = &[
-    ("B11", |c| c["spec"]["databases"]["backupServer"] = json!(true), &[]),
-    (
-        "B11",
-        |c| {
-            c["spec"]["workloadRevision"] = json!(7);
-            c["spec"]["databases"]["backupServer"] = json!(true);
-        },
-        &[("Forbidden", "spec.databases.backupServer", "set workloadRevision to 8")],
-    ),
     ("B12", |c| c["spec"]["backup"] = json!({"ifExists": "Restore"}), &[]),
     (
         "B12",

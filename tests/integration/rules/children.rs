@@ -40,13 +40,6 @@ pub const CREATED: &[Case] = &[
     ("K03", CELL, |_| {}, &[]),
     ("K03", SHARD, |_| {}, &[]),
     ("K03", ETCD, |_| {}, &[]),
-    ("C24", ADMIN, |c| c["spec"]["pods"] = json!({"workloadRevision": 7}), &[]),
-    (
-        "C24",
-        ADMIN,
-        |c| c["spec"]["pods"] = json!({"workloadRevision": 10}),
-        &[("Invalid", "spec.pods.workloadRevision", "this operator does not know revision 10")],
-    ),
     (
         "K03",
         ADMIN,

@@ -11,8 +11,9 @@ use crate::answers::assert_causes;
 use crate::installation::binary;
 
 /// Rules that need other objects, which are unknown offline.
-pub const RULES_ABOUT_OTHERS: &[&str] =
-    &["C19", "C20", "C25", "C30", "U05", "U06", "U07", "U10", "K07", "B01", "B02", "R01", "R04", "R05"];
+pub const RULES_ABOUT_OTHERS: &[&str] = &[
+    "C19", "C20", "C25", "C30", "U03", "U05", "U06", "U07", "U10", "K07", "B01", "B02", "R01", "R04", "R05",
+];
 
 /// Manifests, each in its own file, with old versions of some of them.
 struct Manifests {

@@ -14,11 +14,6 @@ fn groups(cluster: &mut Value, count: usize) {
     fill(&mut database(cluster, 1)["spec"]["tableGroups"], count);
 }
 
-fn third_database(cluster: &mut Value) {
-    fill(&mut cluster["spec"]["databases"]["templates"], 3);
-    database(cluster, 2)["spec"]["tableGroups"].as_array_mut().unwrap().truncate(1);
-}
-
 pub const CASES: &[Case] = &[
     ("C33", |c| groups(c, 15), &[]),
     (
@@ -53,23 +48,6 @@ pub const STORED: &[Case] = &[
         |c| default_database(c, "ful"),
         &[("NotFound", "spec.databases.defaultDatabase", "did you mean \"full\"?")],
     ),
-    (
-        "U17",
-        third_database,
-        &[(
-            "Forbidden",
-            "spec.databases.templates[2].spec.tableGroups[0].name",
-            "set spec.databases.defaultDatabase",
-        )],
-    ),
-    (
-        "U17",
-        |c| {
-            third_database(c);
-            default_database(c, "short");
-        },
-        &[],
-    ),
     ("U18", |c| default_database(c, "full"), &[]),
     (
         "U18",
@@ -94,16 +72,19 @@ pub const WARNED: &[Warned] = &[
         |c| default_database(c, "short"),
     ),
     (
-        "W05",
+        "W22",
+        |c| c["spec"]["databases"]["replaceLostInstances"] = json!(true),
+        "replaceLostInstances: the volume of an instance that cannot follow the primary is deleted and restored from a backup",
         |c| c["spec"]["deletionProtection"] = json!(true),
-        "set databases.defaultDatabase: without it, pods stay unready in \"full/n1\" (1 shard)",
-        |c| default_database(c, "short"),
     ),
 ];
 
 /// The valid cluster with a second table group, as an earlier operator stored it.
 pub fn stored() -> Value {
-    edited(sound(), |c| fill(&mut database(c, 1)["spec"]["tableGroups"], 2))
+    edited(sound(), |c| {
+        fill(&mut database(c, 1)["spec"]["tableGroups"], 2);
+        c["spec"]["databases"]["replaceLostInstances"] = json!(false);
+    })
 }
 
 pub async fn store(namespace: &Namespace<'_>) {

@@ -141,17 +141,13 @@ pub const CASES: &[Stored] = &[
         ],
     ),
     (
-        |c| {
-            c["spec"]["workloadRevision"] = json!(1);
-            topology(c)["managedSpec"] = json!({"replicas": 5});
-        },
+        |c| c["spec"]["backup"] = json!({"filesystem": {"server": true}}),
         &[
-            ("U03", |c| c["spec"]["globalTopoServer"]["managedSpec"]["podLabels"] = json!({"a": "b"}), &[]),
-            // Without the field, the default applies, which is another number.
+            ("B11", |c| c["spec"]["backup"]["compression"] = json!("lz4"), &[]),
             (
-                "U03",
-                |c| without(&mut c["spec"]["globalTopoServer"], "managedSpec"),
-                &[("Invalid", "spec.globalTopoServer.managedSpec.replicas", "from 5 to 3")],
+                "B11",
+                |c| c["spec"]["backup"]["filesystem"]["server"] = json!(false),
+                &[("Forbidden", "spec.backup.filesystem.server", "only one can mount the volume")],
             ),
         ],
     ),
@@ -274,23 +270,12 @@ pub const CASES: &[Stored] = &[
             ("U11", |c| database(c, 0)["spec"]["durabilityPolicy"] = json!("AT_LEAST_2"), &[]),
             (
                 "U11",
-                |c| {
-                    database(c, 0)["spec"]["durabilityPolicy"] = json!("MULTI_CELL_AT_LEAST_2");
-                    c["spec"]["workloadRevision"] = json!(5);
-                    c["spec"]["backup"] = json!({"s3": {"bucket": "backups", "region": "us-east-1"}});
-                },
-                &[
-                    (
-                        "Forbidden",
-                        "spec.backup",
-                        "backups cannot move from a volume to \"backups\" in \"us-east-1\"",
-                    ),
-                    (
-                        "Forbidden",
-                        "spec.databases.templates[0].spec.durabilityPolicy",
-                        "cannot be changed from AT_LEAST_2 to MULTI_CELL_AT_LEAST_2",
-                    ),
-                ],
+                |c| database(c, 0)["spec"]["durabilityPolicy"] = json!("MULTI_CELL_AT_LEAST_2"),
+                &[(
+                    "Forbidden",
+                    "spec.databases.templates[0].spec.durabilityPolicy",
+                    "cannot be changed from AT_LEAST_2 to MULTI_CELL_AT_LEAST_2",
+                )],
             ),
             ("R03", |c| database(c, 0)["spec"]["backup"] = json!({"schedules": []}), &[]),
             (

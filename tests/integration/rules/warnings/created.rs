@@ -47,12 +47,6 @@ pub const CREATED: &[Warned] = &[
         |c| database(c, 0)["spec"]["connection"] = json!("Direct"),
     ),
     (
-        "W46",
-        |c| c["spec"]["workloadRevision"] = json!(6),
-        "a failover by the orchestrators can lose acknowledged writes: set workloadRevision to 7",
-        nothing,
-    ),
-    (
         "W45",
         |c| cell(c)["spec"]["multiGateway"]["tls"] = json!({"secretRef": {"name": "certificate"}}),
         "direct clients get the certificate of multiGateway.tls: add the name *.NAMESPACE.svc to it, and acknowledge W45",
@@ -93,15 +87,6 @@ pub const CREATED: &[Warned] = &[
         |c| c["spec"]["backup"] = full_backups("*/5 * * * *"),
         "only 35 min between a full backup and its removal: schedule fewer, or keep more than 7",
         |c| c["spec"]["backup"] = full_backups("0 2 * * *"),
-    ),
-    (
-        "B09",
-        |c| {
-            c["spec"]["workloadRevision"] = json!(2);
-            c["spec"]["backup"] = json!({"retention": {"full": 14}});
-        },
-        "only 7 full backups and 1 differential one are kept; set workloadRevision to 3 or more",
-        |c| c["spec"]["backup"] = json!({"retention": {"full": 14}}),
     ),
     (
         "W49",
@@ -239,12 +224,6 @@ pub const CREATED: &[Warned] = &[
         more_instances,
     ),
     (
-        "W07",
-        |c| c["spec"]["workloadRevision"] = json!(5),
-        "readOnly pool \"reports\" of \"full\" may become primary: set workloadRevision to 6",
-        nothing,
-    ),
-    (
         "W08",
         |c| topology(c)["managedSpec"] = json!({"replicas": 1}),
         "etcd has 1 replica: while it is down, no failover is possible",
@@ -376,15 +355,6 @@ pub const CREATED: &[Warned] = &[
     ),
     (
         "W27",
-        |c| {
-            stored_at(c, "https://s3.example.com");
-            c["spec"]["workloadRevision"] = json!(5);
-        },
-        "backups: the certificate of \"https://s3.example.com\" is not verified, and its URLs have the bucket in the path",
-        |c| stored_at(c, "https://s3.example.com"),
-    ),
-    (
-        "W27",
         |c| stored_at(c, "http://s3.example.com"),
         "backups go to \"http://s3.example.com\" unencrypted, which needs pgBackRest 2.58 or later",
         |c| stored_at(c, "https://s3.example.com"),
@@ -475,12 +445,6 @@ pub const CREATED: &[Warned] = &[
         },
         "each sync deletes this cluster",
         |c| c["metadata"]["annotations"] = json!({"argocd.argoproj.io/sync-options": "Force=true"}),
-    ),
-    (
-        "W22",
-        |c| database(c, 0)["spec"]["replaceLostInstances"] = json!(true),
-        "replaceLostInstances: the volume of an instance that cannot follow the primary is deleted and restored from a backup",
-        nothing,
     ),
     (
         "W41",

@@ -66,13 +66,4 @@ pub const CHANGED: &[Warned] = &[
         "\"short\": a pod stays Pending if its volume is outside the new placement",
         |c| entries(c)[0]["primary"]["placement"] = json!({"nodeSelector": {"kubernetes.io/os": "linux"}}),
     ),
-    (
-        "W18",
-        |c| {
-            c["spec"]["workloadRevision"] = json!(1);
-            c["spec"]["databases"]["backupServer"] = json!(false);
-        },
-        "workloadRevision 9 → 1 reverts the fixes of later revisions: see docs/revisions.md",
-        nothing,
-    ),
 ];
